@@ -17,7 +17,11 @@ export async function startDatabases(config: Config, options: PrepareOptions): P
   const lock = await lockState(config.stateDir, 'node', { signal })
   const [native, nodeId, cluster] = [loadNative(), 'node' as NodeId, new KnownCluster(config.stateDir)]
   const calls = new NodeCalls({ self: nodeId, cluster, plane: native, logger })
-  const drives = mirrorDrives(config.stateDir, () => [])
+  const drives = mirrorDrives(
+    config.stateDir,
+    () => [],
+    () => false,
+  )
   const place = new DatabasePlace(
     { config, native, logger, nodeId, cluster, calls, drives, gate: new DatabaseGate() },
     () => {},

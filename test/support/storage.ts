@@ -15,6 +15,7 @@ import { createKeyring } from '../../src/main/secrets/keyring.ts'
 import { randomId, type DeploymentId, type DriveId, type NodeId, type TenantId } from '../../src/shared/ids.ts'
 import { GIB } from '../../src/shared/limits.ts'
 import type { Native } from '../../src/shared/native.ts'
+import { PLAIN_LAYOUT, type ClassLayout, type DriveKind } from '../../src/shared/s3/storage-classes.ts'
 import { startMetadata, type TestMetadata } from './metadata.ts'
 import { testNative } from './native.ts'
 
@@ -28,7 +29,11 @@ export interface StorageRig {
   /** Drives that are open. */
   online(): DriveId[]
   /** Makes a drive and opens it. */
-  addDrive(): Promise<DriveId>
+  addDrive(kind?: DriveKind): Promise<DriveId>
+  /** The drives that take new shards, as placement sees them. */
+  placeable(): DriveView['drives']
+  /** Defines a storage class in the database, and tells placement. Without a layout, it removes the class. */
+  setClass(name: string, layout?: Partial<ClassLayout>, rewrite?: boolean): Promise<void>
   /** The disk is away: nothing of it answers. */
   closeDrive(driveId: DriveId): Promise<void>
   openDrive(driveId: DriveId): Promise<void>
@@ -57,13 +62,15 @@ export async function startStorage(drives: number, fullCopyBytes = 0): Promise<S
   const deploymentId = randomId<DeploymentId>()
   const nodeId = 'node' as NodeId
   const open = new Set<DriveId>()
+  const kinds = new Map<DriveId, DriveKind | undefined>()
   const runningReads = new RunningReads()
   const keys = createKeyring([{ id: 'one', key: randomBytes(32) }])
   let view: DriveView = { version: 1, drives: [], everTwoDrives: false }
   const look = (): void => {
     view = {
       version: view.version + 1,
-      drives: [...open].map((driveId) => ({ driveId, nodeId, zone: '', totalBytes: GIB })),
+      drives: [...open].map((driveId) => ({ driveId, nodeId, zone: '', totalBytes: GIB, kind: kinds.get(driveId) })),
+      classes: view.classes,
       everTwoDrives: view.everTwoDrives || open.size > 1,
     }
   }
@@ -112,10 +119,17 @@ export async function startStorage(drives: number, fullCopyBytes = 0): Promise<S
     setSpace(space) {
       view = { ...view, version: view.version + 1, space }
     },
-    async addDrive() {
+    placeable: () => view.drives,
+    async setClass(name, layout, rewrite) {
+      if (layout === undefined) await metadata.classes.remove(name)
+      else await metadata.classes.set(name, { ...PLAIN_LAYOUT, ...layout }, rewrite ?? null)
+      view = { ...view, version: view.version + 1, classes: await metadata.classes.list() }
+    },
+    async addDrive(kind) {
       const driveId = randomId<DriveId>()
+      kinds.set(driveId, kind)
       await native.createDrive(folderOf(driveId), deploymentId, driveId)
-      await metadata.drives.register({ driveId, nodeId, path: folderOf(driveId), totalBytes: GIB })
+      await metadata.drives.register({ driveId, nodeId, path: folderOf(driveId), totalBytes: GIB, kind })
       await openDrive(driveId)
       return driveId
     },

@@ -23,6 +23,7 @@ const OWN_READERS: Record<string, string[]> = {
   ],
   'files of the system': [
     'main/cli/running-node.ts',
+    'main/cluster/drives/drive-kind.ts',
     'main/config/commit.ts',
     'main/config/platform.ts',
     'main/gateway/http/connections.ts',

@@ -8,6 +8,7 @@ import { configureBucket, selectBucket, selectBuckets, selectNamedBuckets } from
 import type { ConfigurationName } from '../directory/bucket-configuration/index.ts'
 import type { Bucket } from '../directory/contract.ts'
 import type { Quota } from '../../shared/quota.ts'
+import { STANDARD } from '../../shared/s3/storage-classes.ts'
 
 /** Lists a tenant's buckets in all regions. If `tenant` is null, lists those of all tenants. */
 export async function listBuckets(client: ClientBase, tenant: string | null) {
@@ -33,6 +34,7 @@ export async function listBuckets(client: ClientBase, tenant: string | null) {
     publicAccess: configuration.policy?.isPublic === true || hasPublicAcl(configuration),
     defaultEncryption: configuration.encryption !== undefined,
     quota: configuration.quota ?? null,
+    storageClass: configuration.storageClass ?? STANDARD,
     createdAt: new Date(createdMs),
   }))
 }
@@ -93,6 +95,10 @@ export const setDefaultEncryption = (client: ClientBase, name: string, encrypts:
 /** Sets the quota of a bucket. A null quota removes the limit. */
 export const setBucketQuota = (client: ClientBase, name: string, quota: Quota | null): Promise<void> =>
   configure(client, name, 'quota', () => (quota === null ? null : JSON.stringify(quota)))
+
+/** Sets the storage class of new objects whose request names none. */
+export const setBucketClass = (client: ClientBase, name: string, storageClass: string): Promise<void> =>
+  configure(client, name, 'storageClass', () => (storageClass === STANDARD ? null : storageClass))
 
 /** Changes one kind of configuration of a bucket. @throws AdminError */
 async function configure(

@@ -6,6 +6,7 @@ import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { AdminError } from '../../shared/admin-error.ts'
 import { drainObstacle, type DrainObstacle } from '../maintenance/moves/drain-check.ts'
 import type { DriveRecord } from '../metadata/contract.ts'
+import { classObstacle } from '../placement/class-plan.ts'
 import type { LossesSurvived } from '../placement/losses-survived.ts'
 import { noteOperator } from './journal.ts'
 import { drivesOf, type OperatedRegion } from './region.ts'
@@ -56,10 +57,11 @@ export async function beginDrain(
   const { metadata, erasureCode } = region
   if (typeof what !== 'string') await requireNoDatabaseHost(region, what.nodeId)
   const drained = new Set<string>(drives.map(({ driveId }) => driveId))
+  const usable = drivesOf(withSpaceDivided(await region.status())).filter(
+    ({ driveId, takesShards }) => takesShards || drained.has(driveId),
+  )
   const obstacle = drainObstacle({
-    drives: drivesOf(withSpaceDivided(await region.status())).filter(
-      ({ driveId, takesShards }) => takesShards || drained.has(driveId),
-    ),
+    drives: usable,
     drained,
     groups: await metadata.groups.onDrives(drives.map(({ driveId }) => driveId)),
     erasureCode,
@@ -69,6 +71,16 @@ export async function beginDrain(
       `${name} cannot be drained: ${obstacleText(obstacle)}`,
       obstacle.kind === 'weaker' ? 'NeedsForce' : 'Refused',
     )
+  const rest = usable.filter(({ driveId }) => !drained.has(driveId))
+  for (const defined of force ? [] : await metadata.classes.list()) {
+    const why = classObstacle(usable, defined, erasureCode) === '' ? classObstacle(rest, defined, erasureCode) : ''
+    if (why !== '')
+      throw new AdminError(
+        `${name} cannot be drained: the other drives could not carry ${defined.name}, because ${why}. ` +
+          'You can force the drain if you accept that',
+        'NeedsForce',
+      )
+  }
   await metadata.drives.drain(what, force)
   await noteOperator(region, {
     kind: 'drain-begun',

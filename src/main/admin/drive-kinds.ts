@@ -2,7 +2,7 @@
 import { AdminError } from '../../shared/admin-error.ts'
 import { formatCount } from '../../shared/amounts.ts'
 import type { DriveId } from '../../shared/ids.ts'
-import type { DriveKind } from '../../shared/storage-classes.ts'
+import type { DriveKind } from '../../shared/s3/storage-classes.ts'
 import type { DriveRecord } from '../metadata/contract.ts'
 import { noteOperator } from './journal.ts'
 import type { OperatedRegion } from './region.ts'

@@ -1,5 +1,6 @@
 /** Moves data until all drives are about equally full. */
 import { formatBytes } from '../../shared/amounts.ts'
+import { usesKinds } from '../../shared/s3/storage-classes.ts'
 import { balancePlan, EVEN, type BalancePlan, type GroupSource } from '../placement/balance.ts'
 import { noteOperator } from './journal.ts'
 import { drivesOf, type OperatedRegion } from './region.ts'
@@ -11,23 +12,33 @@ import { drivesOf, type OperatedRegion } from './region.ts'
 const MOST_MOVES = 1000
 
 export const planRebalancing = async (region: OperatedRegion): Promise<BalancePlan> =>
-  previewOf(region.metadata.groups, drivesOf(await region.status()))
+  previewOf(region.metadata.groups, await drivesToBalance(region))
+
+interface Drives {
+  drives: ReturnType<typeof drivesOf>
+  byKind: boolean
+}
+
+const drivesToBalance = async (region: OperatedRegion): Promise<Drives> => ({
+  drives: drivesOf(await region.status()),
+  byKind: usesKinds(await region.metadata.classes.list()),
+})
 
 /**
  * Plans a rebalancing without starting it. If the plan reaches MOST_MOVES, the result is only an estimate. The estimate
  * assumes that as little data as possible moves, and that all drives end up equally full.
  */
-async function previewOf(groups: GroupSource, drives: ReturnType<typeof drivesOf>): Promise<BalancePlan> {
+async function previewOf(groups: GroupSource, drives: Drives): Promise<BalancePlan> {
   const plan = await planOf(groups, drives, MOST_MOVES)
   return plan.moves.length < MOST_MOVES ? plan : { ...plan, movedBytes: plan.leastBytes, apartAfter: EVEN }
 }
 
-const planOf = (groups: GroupSource, drives: ReturnType<typeof drivesOf>, mostMoves: number): Promise<BalancePlan> =>
+const planOf = (groups: GroupSource, { drives, byKind }: Drives, mostMoves: number): Promise<BalancePlan> =>
   balancePlan(
     groups,
     drives.filter(({ takesShards }) => takesShards),
     new Map(drives.map((drive) => [drive.driveId, drive])),
-    { mostMoves },
+    { mostMoves, byKind },
   )
 
 /**
@@ -35,7 +46,7 @@ const planOf = (groups: GroupSource, drives: ReturnType<typeof drivesOf>, mostMo
  * running.
  */
 export async function beginRebalancing(region: OperatedRegion): Promise<BalancePlan> {
-  const drives = drivesOf(await region.status())
+  const drives = await drivesToBalance(region)
   const plan = await previewOf(region.metadata.groups, drives)
   let begun = false
   // A region can have several databases, and each holds its own placement groups. So start a separate rebalancing in

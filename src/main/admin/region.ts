@@ -3,6 +3,7 @@
  * to the databases of a region, and `OperatedDirectory` to the global database.
  */
 import type { Client } from 'pg'
+import { DRIVE_KINDS } from '../../shared/s3/storage-classes.ts'
 import type { ClusterStatus__Output } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { ObjectMetadata } from '../metadata/contract.ts'
 import type { RegionMetadata } from '../metadata/region/whole-region.ts'
@@ -47,11 +48,12 @@ export const drivesOf = ({
   nodes.flatMap((node) =>
     node.drives
       .filter(({ state }) => state !== 'lost')
-      .map(({ id, state, totalBytes, freeBytes }) => ({
+      .map(({ id, state, totalBytes, freeBytes, kind }) => ({
         driveId: id,
         nodeId: node.id,
         zone: node.zone,
         totalBytes,
+        kind: DRIVE_KINDS.find((one) => one === kind),
         freeBytes: Math.max(0, freeBytes),
         takesShards: node.state === 'alive' && state === 'online',
       })),

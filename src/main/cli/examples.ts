@@ -31,6 +31,7 @@ const EXAMPLES: Record<string, string[]> = {
   'admin bucket delete-policy': ['--bucket photos'],
   'admin bucket set-default-encryption': ['--bucket photos --on'],
   'admin bucket set-quota': ['--bucket photos --size 2TB --objects 10000000'],
+  'admin bucket set-storage-class': ['--bucket backups --class STANDARD_IA'],
   'admin bucket import': [
     'photos --from https://minio.example.org:9000 --access-key AKIA…',
     'photos --from https://minio.example.org:9000 --access-key AKIA… --write-back',
@@ -61,6 +62,10 @@ const EXAMPLES: Record<string, string[]> = {
   'admin drive list': ['', '--json'],
   'admin drive replace': ['/mnt/c'],
   'admin drive set-kind': ['ssd /mnt/a host2:/mnt/a'],
+  'admin class list': ['', '--json'],
+  'admin class set': ['STANDARD --code 8+3', 'STANDARD_IA --kind hdd --code 8+3 --small-on-ssd', 'STANDARD --rewrite'],
+  'admin class remove': ['STANDARD_IA'],
+  'admin plan': ['', '--hosts 12 --drives 24 --size 20TB'],
   'admin drain drive': ['/mnt/c', '/mnt/c --cancel'],
   'admin drain node': ['host3 --no-wait'],
   'admin rebalance': ['', '--rate 100MiB --no-wait'],

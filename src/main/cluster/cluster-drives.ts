@@ -6,6 +6,7 @@
 import { EventEmitter } from 'node:events'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import type { NativePlane, PlanePeerState } from '../../shared/native/plane.ts'
+import type { StorageClass } from '../../shared/s3/storage-classes.ts'
 import { reserveBytes, type LocalDrives } from './drives/local-drives.ts'
 import type { Member, MemberDrive, Membership } from './membership/contract.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -75,6 +76,7 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
   #view: DriveView = { version: 0, drives: [], everTwoDrives: false }
   #announced: MemberDrive[] | null = null
   #turns = 0
+  #classes: readonly StorageClass[] = []
   #timer: NodeJS.Timeout | null = null
   #stopped = false
 
@@ -102,6 +104,11 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
    */
   setTurns(turns: number): void {
     this.#turns = wholeSteps(turns)
+    this.#refresh()
+  }
+
+  setClasses(classes: readonly StorageClass[]): void {
+    this.#classes = classes
     this.#refresh()
   }
 
@@ -238,7 +245,14 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
     const space = driveSpace(
       this.#reachable.map((drive) => ({ ...drive, reserveBytes: reserveBytes(drive.totalBytes) })),
     )
-    const now = { drives, everTwoDrives, nodeId: this.#options.nodeId, turns: this.#turns, space }
+    const now = {
+      drives,
+      everTwoDrives,
+      nodeId: this.#options.nodeId,
+      turns: this.#turns,
+      space,
+      classes: this.#classes,
+    }
     if (version > 0 && JSON.stringify(before) === JSON.stringify(now)) return
     this.#view = { version: version + 1, ...now }
     this.emit('change')

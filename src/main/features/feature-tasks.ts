@@ -4,10 +4,12 @@ import type { Directory } from '../directory/contract.ts'
 import type { ObjectStore } from '../objects/contract.ts'
 import type { BackgroundTask } from '../tasks/background.ts'
 import { underLease, type TaskContext } from '../tasks/context.ts'
+import { Pace, type WrittenAhead } from '../tasks/pace.ts'
 import type { Importer } from './imports/contract.ts'
 import { bucketImports } from './imports/task.ts'
 import { inventories } from './inventories/task.ts'
 import { lifecycle } from './lifecycle/task.ts'
+import { transitions } from './lifecycle/transition-task.ts'
 import { abandonedFeeds } from './listening/task.ts'
 import { senderTo } from './notifications/sender.ts'
 import { delivery } from './notifications/task.ts'
@@ -52,12 +54,18 @@ export interface FeatureTasks {
   warnings(): string[]
 }
 
-export function featureTasks(context: TaskContext, stores: FeatureStores, settings: FeatureSettings): FeatureTasks {
+export function featureTasks(
+  context: TaskContext & { written: WrittenAhead },
+  stores: FeatureStores,
+  settings: FeatureSettings,
+): FeatureTasks {
   const { region, database, metadata, cluster, logger, journal } = context
   const { directory, store, importer, replicaTargets } = stores
   const { notificationTargets: targets, notificationsKept: limit, lifecycleDayMs: dayMs } = settings
   const holder = cluster.processId
   const ownBuckets = bucketsIn(database, directory)
+  const ruled = { metadata, directory: confirmedOnly(ownBuckets, stores), region, logger, dayMs }
+  const pace = new Pace(metadata, { ahead: context.written, nodes: () => cluster.nodes().length })
   const waiting = waitingNotifications({ metadata, directory, region, targets, limit, logger })
   const replicating = replication({
     metadata,
@@ -75,10 +83,8 @@ export function featureTasks(context: TaskContext, stores: FeatureStores, settin
   return {
     tasks: {
       scheduled: [
-        underLease(
-          context,
-          lifecycle({ metadata, directory: confirmedOnly(ownBuckets, stores), region, logger, dayMs }),
-        ),
+        underLease(context, lifecycle(ruled)),
+        underLease(context, transitions({ ...ruled, store, pace }), () => store.knownClasses().length > 0),
         underLease(context, inventories({ metadata, directory: ownBuckets, store, region, logger, dayMs })),
       ],
       otherStores: [

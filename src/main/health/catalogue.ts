@@ -168,6 +168,12 @@ export const CHECKS = {
     atRisk: 'uploads fail when they are full, and a repair needs space, too',
     next: 'delete data, or add drives or hosts. `anvil cluster status` shows what takes the space',
   },
+  'class-unmet': {
+    severity: 'warning',
+    summary: 'A storage class does not get its drives or its code',
+    atRisk: 'its objects are slower or take more space. They move back when the drives allow it',
+    next: 'bring back, free or add drives of its kind, or change it: `anvil admin class list`',
+  },
   'no-room': {
     severity: 'warning',
     summary: 'There is too little space to rewrite objects',

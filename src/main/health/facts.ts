@@ -1,5 +1,6 @@
 /** What the health checks know, and what they find. */
 import type { NodeId } from '../../shared/ids.ts'
+import type { DriveKind } from '../../shared/s3/storage-classes.ts'
 import type { ReachableDrive } from '../cluster/cluster-drives.ts'
 import type { Member, PeerProblem } from '../cluster/membership/contract.ts'
 import type { SlowParts } from '../cluster/slowness.ts'
@@ -41,6 +42,14 @@ export interface NodeReport extends Standing {
   addressFixedBy: string | null
 }
 
+export interface UnmetClass {
+  name: string
+  kind: DriveKind | null
+  obstacle: string
+  isOnKind: boolean
+  plan: PlacementPlan | null
+}
+
 /** What this node knows without a query. */
 export interface LiveFacts {
   members: readonly Member[]
@@ -51,6 +60,10 @@ export interface LiveFacts {
   placeable: readonly PlacementDrive[]
   /** The erasure code for the placeable drives. */
   code: PlacementPlan | null
+  /** The storage classes whose new objects do not get their kind or their code now. @default none */
+  unmetClasses?: readonly UnmetClass[]
+  /** Whether the drives of each kind must have free space of their own. @default false */
+  usesKinds?: boolean
   /** Whether writes without redundancy are refused. */
   refusesUnprotected: boolean
   /** Why this node can use no regional database, or ''. */

@@ -4,7 +4,7 @@
  */
 import type { DriveId } from '../../shared/ids.ts'
 import { formatAge } from '../../shared/amounts.ts'
-import type { DriveRecord, MetadataPart, NodeRecord, WeakGroups } from '../metadata/contract.ts'
+import type { ClassFloor, DriveRecord, MetadataPart, NodeRecord, WeakGroups } from '../metadata/contract.ts'
 import type { ErasureCode } from '../placement/erasure-code.ts'
 import { placesOf, sumOfRisks, type LossRisk, type ReadableDrive } from '../placement/loss-risk.ts'
 import { damageOf, type Damage } from './damage.ts'
@@ -19,8 +19,10 @@ export interface RedundancyFigureOptions {
   metadata: MetadataPart<{ drives: 'list'; groups: 'belowFull'; healthTable: 'queuedBlobs' }>
   /** Drives that can be read now, on all nodes. */
   readable(): readonly ReadableDrive[]
-  /** The erasure code of new objects. */
+  /** The erasure code that new objects would get without storage classes. */
   code(): ErasureCode | null
+  /** The codes of the storage classes. @default none */
+  floors?(): readonly ClassFloor[]
   /** Returns the risk from losing a node or a zone, for the whole region. group-risks.ts computes it. */
   risk(): LossRisk
 }
@@ -84,7 +86,7 @@ export class RegionRedundancy {
 
   #view(): string {
     const code = this.#options.code()
-    return `${code?.k}+${code?.m} ${this.#options
+    return `${code?.k}+${code?.m} ${JSON.stringify(this.#options.floors?.())} ${this.#options
       .readable()
       .map(({ driveId }) => driveId)
       .join()}`
@@ -93,6 +95,7 @@ export class RegionRedundancy {
   async #ask(): Promise<void> {
     const { metadata } = this.#options
     const [view, code, places] = [this.#view(), this.#options.code(), placesOf(this.#options.readable())]
+    const floors = this.#options.floors?.()
     const absent = (await metadata.drives.list()).filter(
       ({ driveId, state }) => state === 'lost' || !places.has(driveId),
     )
@@ -100,6 +103,7 @@ export class RegionRedundancy {
     const groups = await metadata.groups.belowFull(
       code,
       absent.map(({ driveId }): DriveId => driveId),
+      floors,
     )
     this.#last = { ...groups, absent, damage: damageOf(await metadata.healthTable.queuedBlobs(), places) }
     this.#asked = { view, ms: performance.now() }

@@ -2,6 +2,7 @@
 import type { Names } from '../../shared/text/names.ts'
 import { sumOfRisks } from '../placement/loss-risk.ts'
 import { CHECK_NAMES, CHECKS, kindOf, type CheckName, type Severity } from './catalogue.ts'
+import { classFindings } from './checks/classes.ts'
 import { dataFindings } from './checks/data.ts'
 import { driveFindings } from './checks/drives.ts'
 import { metadataFindings } from './checks/metadata.ts'
@@ -43,6 +44,7 @@ export function findingsOf(facts: HealthFacts): Finding[] {
     ...nodeFindings(facts),
     ...driveFindings(facts),
     ...dataFindings(facts),
+    ...classFindings(facts),
   ]
   return all.toSorted((a, b) => CHECK_NAMES.indexOf(a.check) - CHECK_NAMES.indexOf(b.check))
 }

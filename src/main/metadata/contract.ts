@@ -17,6 +17,7 @@ import type {
   UploadTable,
   VersionTable,
 } from './objects/interfaces.ts'
+import type { TransitionTable } from './objects/transition-model.ts'
 import type { BucketMoveTable } from './region/bucket-move-model.ts'
 import type { HealthTable } from './region/health-model.ts'
 import type {
@@ -30,6 +31,7 @@ import type {
   WorkStateTable,
 } from './region/interfaces.ts'
 import type { VerdictTable } from './region/verdict-model.ts'
+import type { ClassTable } from './storage/class-model.ts'
 import type { CheckTable } from './storage/check-model.ts'
 import type {
   BlobTable,
@@ -49,12 +51,14 @@ export type * from './features/import-model.ts'
 export type * from './features/interfaces.ts'
 export type * from './model.ts'
 export type * from './objects/interfaces.ts'
+export type * from './objects/transition-model.ts'
 export type * from './region/bucket-move-model.ts'
 export type * from './region/health-model.ts'
 export type * from './region/interfaces.ts'
 export type * from './region/journal-model.ts'
 export type * from './region/verdict-model.ts'
 export type * from './storage/check-model.ts'
+export type * from './storage/class-model.ts'
 export type * from './storage/data-moves-model.ts'
 export type * from './storage/interfaces.ts'
 export type * from './storage/space-model.ts'
@@ -65,10 +69,12 @@ export interface ObjectMetadata {
   versions: VersionTable
   uploads: UploadTable
   parts: PartTable
+  transitions: TransitionTable
   buckets: BucketTable
   events: EventTable
   blobs: BlobTable
   groups: GroupTable
+  classes: ClassTable
   deletedGroups: DeletedGroupTable
   nodes: NodeTable
   drives: DriveTable

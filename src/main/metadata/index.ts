@@ -3,7 +3,9 @@
  * overview.
  */
 import type { BucketId } from '../../shared/ids.ts'
+import { Transitions } from './objects/transitions.ts'
 import { Appends } from './objects/appends.ts'
+import { Classes } from './storage/classes.ts'
 import { Blobs } from './storage/blobs.ts'
 import { BucketMoves } from './region/bucket-moves.ts'
 import { Buckets } from './objects/buckets.ts'
@@ -123,7 +125,9 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
     ...ofRegion,
     ...ofStorage,
     groups,
+    classes: new Classes(pools.requests, pools.background),
     imports,
+    transitions: new Transitions(forBackground.transactions, groups),
     events: new Events(forBackground, ofRegion.leases),
     lifecycle: new Lifecycle(pools.background),
     inventories: new Inventories(pools.background),

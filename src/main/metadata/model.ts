@@ -291,9 +291,11 @@ export interface OldRows {
   beforeMs: number
   /** If set, only delete markers are selected. */
   deleteMarkers?: true
+  /** If set, only rows are selected that can move to this storage class. */
+  toClass?: { name: string; definedMs: number }
 }
 
-/** A row that a lifecycle rule has selected for deletion. */
+/** A row that a lifecycle rule has selected. */
 export interface ExpiringObject {
   key: string
   /** A value that changes whenever the row changes. */
@@ -320,6 +322,9 @@ export interface LifecyclePlace {
   key: string
   sequence?: number
 }
+
+/** Each bucket has one pass for the rules that delete, and one for those that move. */
+export type PassKind = 'expiry' | 'transitions'
 
 export interface LifecyclePass {
   /** Identifies the day on which this scan of the bucket began, and the lifecycle rules that it applies. */
@@ -375,6 +380,7 @@ export interface PlacementGroup {
   incoming: { index: number; drive: DriveId } | null
   /** Whether the group holds small blobs as full copies. Then k is 1, however many drives there are. */
   fullCopies: boolean
+  storageClass: string
 }
 
 export interface NodeRecord {

@@ -25,7 +25,7 @@ import type { ClusterPlan } from './log/keeper.ts'
 import type { MirrorLogs } from './log/logs.ts'
 import { caughtUp, loneLog, type LoneLog } from './log/lone-log.ts'
 import { lacksHolders } from './log/protection.ts'
-import { mirrorSize } from './log/quorum.ts'
+import { hostsWithoutSsds, mirrorSize } from './log/quorum.ts'
 import { readRoster, setsOf } from './log/roster.ts'
 import { loginOf } from './log/server-facts.ts'
 import type { ServerWatch } from './log/server-watch.ts'
@@ -289,8 +289,10 @@ export class MetadataMirror {
 
   #chooseDrives(): void {
     const { node, logs } = this.#options
-    if (!logs.isWatching && this.#embedded !== null)
-      node.native.setWalDrives(this.#embedded.origin.log, node.drives.walDrives(), this.#wanted(), true)
+    if (logs.isWatching || this.#embedded === null) return
+    const [{ log }, copies] = [this.#embedded.origin, this.#wanted()]
+    const holders = logs.regional.receiver.status()?.copies ?? []
+    node.native.setWalDrives(log, node.drives.candidates(log, holders, copies), copies, true)
   }
 
   /** Whether this node runs the embedded Postgres, and no commit waits for another host. */
@@ -351,8 +353,10 @@ export class MetadataMirror {
     const usable = this.#usable()
     const fit = new Set(usable.map(({ nodeId }) => nodeId))
     const drained = this.#options.reachable().filter(({ nodeId }) => !fit.has(nodeId))
+    const size = mirrorSize(usable, groups.codeOf(usable), node.config.metadataCopies)
     return {
-      size: mirrorSize(usable, groups.codeOf(usable), node.config.metadataCopies),
+      size,
+      slow: node.drives.prefersSsd() ? hostsWithoutSsds(usable, size) : new Set(),
       candidates: running().filter(({ nodeId }) => fit.has(nodeId)),
       unfit: new Set(drained.map(({ nodeId }) => nodeId)),
     }

@@ -11,6 +11,7 @@ import { takePartInRestores } from './restore/participant.ts'
 
 export interface MirrorPartsOptions extends Pick<MirrorHost, 'config' | 'native' | 'logger' | 'nodeId' | 'gate'> {
   drives(): readonly HostDrive[]
+  prefersSsd(): boolean
   /** Starts this process again, at once. */
   restart(): void
 }
@@ -20,7 +21,7 @@ export function mirrorParts(options: MirrorPartsOptions): MirrorParts {
   const { config, native, logger, nodeId, gate } = options
   const cluster = new KnownCluster(config.stateDir)
   const calls = new NodeCalls({ self: nodeId, cluster, plane: native, logger })
-  const drives = mirrorDrives(config.stateDir, options.drives)
+  const drives = mirrorDrives(config.stateDir, options.drives, options.prefersSsd)
   const node: MirrorHost = { config, native, logger, nodeId, gate, cluster, calls, drives }
   const place = new DatabasePlace(node, options.restart)
   const parts = { node, place, news: new PlaceNews(node, place), logs: new MirrorLogs(node, place) }

@@ -25,6 +25,7 @@ import type {
 } from '../metadata/contract.ts'
 import type { MetadataMirror } from '../mirror/mirror.ts'
 import type { DatabaseVerdict } from '../mirror/verdicts.ts'
+import type { ErasureCode } from '../placement/erasure-code.ts'
 import type { ClusterStatus } from '../grpc/generated/anvil/v1/ClusterStatus.ts'
 import type { Database } from '../grpc/generated/anvil/v1/Database.ts'
 import type { Drive } from '../grpc/generated/anvil/v1/Drive.ts'
@@ -48,6 +49,8 @@ export interface ClusterStatusInput {
   globalHealth(): { state: 'ok' | 'away'; reason: string }
   /** ANVIL_REPAIR_DELAY_SECS, in milliseconds. */
   repairDelayMs: number
+  /** A code that would fit the drives of STANDARD better. @default none */
+  betterCode?(): ErasureCode | null
   /** Returns the largest packet size, in bytes, that works on the network path to each connected node. */
   packetBytes(): readonly number[]
 }
@@ -120,6 +123,7 @@ function assemble(
   const { facts, findings, verdict, names } = now
   const { nodes, figure: weak } = facts
   const code = refusesWrites(facts.code, facts.refusesUnprotected) ? null : facts.code
+  const better = input.betterCode?.() ?? null
   const packetBytes = input.packetBytes()
   const survives = survivesLossOf(facts)
   const verdicts = input.mirror.verdicts()
@@ -148,6 +152,7 @@ function assemble(
     nodes: shownNodes(now, input.region, problems),
     redundancy: {
       code: code === null ? '' : `${code.k}+${code.m}`,
+      betterCode: better === null ? '' : `${better.k}+${better.m}`,
       objectsBelowFull: weak.blobs,
       shardsToRepair: backlog.shards,
       groupsBelowFull: weak.groups,
@@ -343,8 +348,9 @@ function drivesOf(
   // database.
   const fresh = [...announced.values()]
     .filter((drive) => !known.has(drive.driveId))
-    .map(({ driveId, state, totalBytes, freeBytes }) => ({
+    .map(({ driveId, state, totalBytes, freeBytes, kind = '' }) => ({
       id: driveId,
+      kind,
       state,
       path: '',
       fileSystem: '',
@@ -356,13 +362,15 @@ function drivesOf(
     .map((record): Drive => {
       const { driveId, path, fileSystem, totalBytes, state } = record
       const now = announced.get(driveId)
-      if (state === 'lost') return { id: driveId, state: 'lost', path, fileSystem, totalBytes, freeBytes: -1 }
+      const kind = now?.kind ?? record.kind ?? ''
+      if (state === 'lost') return { id: driveId, state: 'lost', kind, path, fileSystem, totalBytes, freeBytes: -1 }
       const drain = drainOf(record)
       if (now === undefined)
-        return { id: driveId, state: 'offline', path, fileSystem, totalBytes, freeBytes: -1, drain }
+        return { id: driveId, state: 'offline', kind, path, fileSystem, totalBytes, freeBytes: -1, drain }
       return {
         id: driveId,
         state: now.state,
+        kind,
         path,
         fileSystem,
         totalBytes: now.totalBytes,

@@ -12,8 +12,9 @@ import type { Verdict } from '../health/verdict.ts'
 import type { LossRisk } from '../placement/loss-risk.ts'
 import { threadCpuClock } from '../observability/thread-cpu.ts'
 import type { MetricValues } from '../observability/thread-metrics.ts'
+import { spaceMetrics, type SpaceMetricsSources } from './space/space-metrics.ts'
 
-export interface NodeMetricsSources {
+export interface NodeMetricsSources extends SpaceMetricsSources {
   version: string
   commit: string
   health(): { verdict: Verdict; isReady: boolean }
@@ -85,7 +86,9 @@ export function nodeMetrics(sources: NodeMetricsSources, registry = new Registry
     background(registry, sources),
     redundancy(registry, sources),
   ]
+  const refreshSpace = spaceMetrics(registry, sources)
   return async () => {
+    await refreshSpace()
     for (const refresh of refreshes) refresh()
     const all = [...(await sources.threads()), await registry.getMetricsAsJSON()]
     return AggregatorRegistry.aggregate(all).metrics()

@@ -42,6 +42,15 @@ async function provision(file: ProvisionFile, node: NodeParts): Promise<void> {
         keyring: storage.keys,
         bucketTable: (bucket) => storage.of(bucket).metadata.buckets,
         lastBucketId: () => lastBucketId(storage.databases),
+        classRegion: { metadata: storage.metadata, erasureCode: config.erasureCode, by: SETTING },
+        // The first hosts of a new cluster lack the drives of the others. Each node applies the file when it starts.
+        postpone: (reason) => {
+          logger.warn(
+            {},
+            `${SETTING}: ${reason}. The next start of a node tries again, and so does "anvil admin apply"`,
+          )
+          journal.note({ kind: 'provisioning-failed', text: `${name} has left out a part of ${SETTING}: ${reason}` })
+        },
         by: { actor: `node@${hostname()}`, action: SETTING },
       }),
     )
@@ -56,6 +65,7 @@ async function provision(file: ProvisionFile, node: NodeParts): Promise<void> {
   }
   // The refresh updates the caches of this node, and tells the other nodes.
   await node.retrying(() => storage.directory.refresh())
+  await node.retrying(() => node.classes.refresh())
 }
 
 async function hasBuckets({ storage, retrying }: NodeParts): Promise<boolean> {

@@ -36,7 +36,7 @@ export async function appendTo(
     throw new AnvilError('EncryptionTypeMismatch', 'The existing object was created with a different encryption type.')
   }
   const dataKey = openDataKey(bucket, encryption, wanted.kind === 'c' ? wanted : null, keys)
-  const target = { bucketId: bucket.id, dataKey, encryption: encryption.kind }
+  const target = { bucketId: bucket.id, dataKey, encryption: encryption.kind, storageClass: object.storageClass }
   const writer = await openBody(options, target, {
     ...request.body,
     checksum: checksumFor(object.checksum, request.body.checksum),

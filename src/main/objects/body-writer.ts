@@ -69,7 +69,7 @@ export const fullObject = (checksum: WrittenBody['checksum']): Checksum | null =
  */
 export async function openBody(
   options: BodyWriterOptions,
-  target: { bucketId: BucketId; dataKey: Buffer; encryption: Encryption['kind'] },
+  target: { bucketId: BucketId; dataKey: Buffer; encryption: Encryption['kind']; storageClass: string },
   spec: BodySpec,
 ): Promise<BodyWriter> {
   if (spec.contentLength > MAX_BLOB_BYTES) {
@@ -80,7 +80,7 @@ export async function openBody(
   options.requireDatabaseRoom?.()
   const blobId = newBlobId()
   const inline = spec.contentLength >= 0 && spec.contentLength <= INLINE_BYTES
-  const lease = inline ? null : await options.groups.takeForUpload(blobId, spec.contentLength)
+  const lease = inline ? null : await options.groups.takeForUpload(blobId, spec.contentLength, target.storageClass)
   // S3 does not promise that the ETag of an SSE-C object is an MD5. So such objects always get the faster digest.
   const md5 = options.etag === 'md5' && target.encryption !== 'c'
   try {

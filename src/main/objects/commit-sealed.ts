@@ -104,7 +104,7 @@ async function intoAnotherGroup(
   const deadline = performance.now() + PATIENCE_MS
   let tryUntil = Infinity
   for (;;) {
-    const lease = await livingGroup(into, blob, failed, deadline)
+    const lease = await livingGroup(into, { ...blob, storageClass: old.storageClass }, failed, deadline)
     tryUntil = Math.min(tryUntil, performance.now() + TRY_MS)
     const pgId = lease.group.id
     try {
@@ -171,13 +171,13 @@ async function isRetryable(
  */
 async function livingGroup(
   groups: Storage['groups'],
-  { blobId, pgId }: BlobLayout,
+  { blobId, pgId, storageClass }: BlobLayout & { storageClass: string },
   failed: ReadonlySet<DriveId>,
   deadline: number,
 ): Promise<GroupLease> {
   for (;;) {
     await groups.waitForDrives()
-    const lease = await groups.take(blobId)
+    const lease = await groups.take(blobId, storageClass)
     const late = performance.now() > deadline
     if (lease.group.id !== pgId && (late || !lease.group.members.some((drive) => failed.has(drive)))) return lease
     lease.release()
@@ -189,5 +189,5 @@ async function livingGroup(
   }
 }
 
-const isRefusal = (error: unknown): error is AnvilError =>
+export const isRefusal = (error: unknown): error is AnvilError =>
   AnvilError.is(error, 'MetadataUnavailable') && REFUSALS.includes(error.details['reason'])

@@ -34,6 +34,9 @@ import type {
   WriteCondition,
 } from '../metadata/contract.ts'
 import type { StagedBody } from './staged-body.ts'
+import type { ClassOperations } from './transition-contract.ts'
+
+export type * from './transition-contract.ts'
 
 /** The encryption that the client asks for. An SSE-C key has 32 bytes, and `keyMd5` is its MD5 in base64. */
 export type RequestedEncryption =
@@ -360,7 +363,7 @@ export interface PartsPage {
  * one database. Use `of` to get the right store. Only `of`, `writeObject`, `createBucket` and the source of a copy
  * accept a bucket of any database.
  */
-export interface ObjectStore {
+export interface ObjectStore extends ClassOperations {
   /** Returns the store of the database that has this bucket. Use it for all operations on the bucket's objects. */
   of(bucket: Bucket): ObjectStore
   /**

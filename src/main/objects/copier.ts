@@ -1,6 +1,6 @@
 /**
- * Server-side copies. Within a bucket, and with the same encryption, a copy adds a reference to the bytes of its
- * source. Otherwise the addon moves the bytes from a read into an upload, and none of them pass through JavaScript.
+ * Server-side copies. Within a bucket, with the same encryption and on the same drives, a copy adds a reference to the
+ * bytes of its source. Otherwise the addon moves the bytes from a read into an upload, and none of them pass through JavaScript.
  */
 import { AnvilError } from '../../shared/errors.ts'
 import type { VersionId } from '../../shared/ids.ts'
@@ -188,6 +188,8 @@ export class ObjectCopier {
   /** Whether the copy can share the stored bytes of the source, so that no bytes need to be written. */
   #canShare(request: CopyObjectRequest, record: ObjectRecord): boolean {
     if (request.source.bucket.id !== request.bucket.id) return false
+    const { slots } = this.#options.groups
+    if (record.body.kind !== 'inline' && slots.of(record.storageClass) !== slots.of(classOfCopy(request))) return false
     // An object with the maximum number of parts accepts no more appends. Rewrite its bytes as one part, so that
     // clients can append to the copy, as on S3.
     if (record.body.kind === 'parts' && record.body.partCount >= MAX_PARTS && record.size <= MAX_BLOB_BYTES)
@@ -217,7 +219,7 @@ export class ObjectCopier {
     const algorithm = request.checksumAlgorithm ?? record.checksum?.algorithm ?? DEFAULT_CHECKSUM.algorithm
     const writer = await openBody(
       this.#options,
-      { bucketId: request.bucket.id, dataKey, encryption: encryption.kind },
+      { bucketId: request.bucket.id, dataKey, encryption: encryption.kind, storageClass: classOfCopy(request) },
       unspecifiedBody(record.size, algorithm, request.source.requestId),
     )
     await this.#pump(request.source, record, sourceKey, [0, record.size], writer, running)
@@ -337,6 +339,9 @@ function checkCopyable(request: CopyObjectRequest, record: ObjectRecord): void {
   )
 }
 
+const classOfCopy = ({ replace, storageClass, bucket }: CopyObjectRequest): string =>
+  replace?.storageClass ?? storageClass ?? bucket.configuration.storageClass ?? 'STANDARD'
+
 function copiedRecord(
   request: CopyObjectRequest,
   { acl: _acl, replication: _replication, ...record }: ObjectRecord,
@@ -349,7 +354,7 @@ function copiedRecord(
         ? headers
         : { ...headers, 'x-amz-website-redirect-location': request.redirectLocation },
     userMetadata: record.userMetadata,
-    storageClass: request.storageClass ?? 'STANDARD',
+    storageClass: classOfCopy(request),
   }
   return {
     ...record,

@@ -79,7 +79,12 @@ export class MultipartUploads {
   ): Promise<{ upload: UploadRecord; writer: BodyWriter }> {
     const upload = await this.#options.metadata.uploads.get(request.bucket.id, request.key, request.uploadId)
     const dataKey = this.#dataKeyOf(request.bucket, upload, request.readKey)
-    const target = { bucketId: request.bucket.id, dataKey, encryption: upload.encryption.kind }
+    const target = {
+      bucketId: request.bucket.id,
+      dataKey,
+      encryption: upload.encryption.kind,
+      storageClass: upload.storageClass,
+    }
     const writer = await openBody(this.#options, target, withChecksumOf(upload, spec))
     return { upload, writer }
   }

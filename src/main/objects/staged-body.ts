@@ -25,7 +25,7 @@ export async function stageBody<Result>(
   use: (body: StagedBody) => Promise<Result>,
 ): Promise<BodySink<Result>> {
   const dataKey = randomBytes(32)
-  const writer = await openBody(options, { bucketId, dataKey, encryption: 's3' }, spec)
+  const writer = await openBody(options, { bucketId, dataKey, encryption: 's3', storageClass: 'STANDARD' }, spec)
   const useAndRemove = async (written: WrittenBody): Promise<PromiseSettledResult<Result>> => {
     const { body, size, etag } = written
     const { native, metadata, groups } = options

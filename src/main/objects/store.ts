@@ -47,6 +47,7 @@ import type {
   RenameObjectRequest,
   ReplicaName,
   Tags,
+  TransitionRequest,
   UploadPartCopyRequest,
   UploadPartRequest,
   UploadPartResult,
@@ -61,6 +62,7 @@ import { headObject, ObjectReader } from './reader.ts'
 import { placeOfReplica } from './replica-place.ts'
 import type { RunningReads } from './running-reads.ts'
 import { stageBody, type StagedBody } from './staged-body.ts'
+import { transitionObject } from './transition.ts'
 
 export interface ObjectStoreOptions extends MultipartOptions {
   directory: Directory
@@ -77,6 +79,8 @@ export interface ObjectStoreOptions extends MultipartOptions {
    * object is not imported yet. @default nothing is imported
    */
   bringSource?: CopierOptions['bringSource']
+  /** The definitions in the region's first database. @default those of `metadata` */
+  classes?: ObjectMetadata['classes']
 }
 
 export class AnvilObjectStore implements ObjectStore {
@@ -107,7 +111,12 @@ export class AnvilObjectStore implements ObjectStore {
     if (storage === undefined || storage.metadata === metadata) return this
     const known = this.#others.get(storage.metadata)
     if (known !== undefined) return known
-    const store = new AnvilObjectStore({ ...this.#options, metadata: storage.metadata, groups: storage.groups })
+    const store = new AnvilObjectStore({
+      classes: metadata.classes,
+      ...this.#options,
+      metadata: storage.metadata,
+      groups: storage.groups,
+    })
     this.#others.set(storage.metadata, store)
     return store
   }
@@ -169,7 +178,8 @@ export class AnvilObjectStore implements ObjectStore {
       checksum: checksum ?? DEFAULT_CHECKSUM,
       requestId,
     }
-    const writer = await openBody(this.#options, { bucketId: bucket.id, dataKey, encryption: encryption.kind }, body)
+    const target = { bucketId: bucket.id, dataKey, encryption: encryption.kind, storageClass: request.storageClass }
+    const writer = await openBody(this.#options, target, body)
     return new ObjectSink(metadata, request, lock, encryption, writer)
   }
 
@@ -183,7 +193,7 @@ export class AnvilObjectStore implements ObjectStore {
       key,
       headers: { 'content-type': contentType },
       userMetadata: {},
-      storageClass: 'STANDARD',
+      storageClass: bucket.configuration.storageClass ?? 'STANDARD',
       encryption,
       condition: {},
       body: { contentLength: -1, awsChunked: null, expectSha256: '', expectMd5: '', checksum: null },
@@ -199,6 +209,19 @@ export class AnvilObjectStore implements ObjectStore {
 
   stageBody<T>(bucketId: BucketId, body: BodySpec, use: (body: StagedBody) => Promise<T>): Promise<BodySink<T>> {
     return stageBody(this.#options, bucketId, body, use)
+  }
+
+  definedClasses(): ReturnType<ObjectStore['definedClasses']> {
+    return (this.#options.classes ?? this.#options.metadata.classes).list()
+  }
+
+  knownClasses(): ReturnType<ObjectStore['knownClasses']> {
+    const { slots } = this.#options.groups
+    return slots.input.classes.map((one) => ({ ...one, isOnKind: slots.of(one.name).isOnKind }))
+  }
+
+  transitionObject(request: TransitionRequest): Promise<boolean> {
+    return transitionObject(this.#options, request)
   }
 
   eventQueues(): ObjectMetadata {

@@ -1,6 +1,7 @@
 /** Stores Anvil's own data as system blobs. They are erasure-coded like other blobs, but belong to no object. */
 import { newBlobId, SYSTEM_BUCKET } from '../../shared/ids.ts'
 import { nativeError, UPLOAD_CONTINUE, type Native } from '../../shared/native.ts'
+import { STANDARD } from '../../shared/s3/storage-classes.ts'
 import type { BlobLayout, MetadataPart } from '../metadata/contract.ts'
 import type { PlacementDrive } from '../placement/erasure-code.ts'
 import type { PlacementGroups } from '../placement/groups.ts'
@@ -90,7 +91,7 @@ class SystemBlob {
 
   static async open(options: SystemBlobOptions): Promise<SystemBlob> {
     const blobId = newBlobId()
-    const lease = await options.groups.take(blobId, options.drives?.())
+    const lease = await options.groups.take(blobId, STANDARD, options.drives?.())
     try {
       return new SystemBlob(options, blobId, lease)
     } catch (error) {

@@ -28,6 +28,8 @@ export interface BalanceLimits {
   tolerated?: number
   /** The plan ends after this many moves. @default no limit */
   mostMoves?: number
+  /** Whether the drives of each kind are evened out among themselves. @default false */
+  byKind?: boolean
 }
 
 export interface BalanceMove {
@@ -80,9 +82,30 @@ export async function balancePlan(
   groups: GroupSource,
   drives: readonly PlacementDrive[],
   known: ReadonlyMap<string, PlacementDrive>,
-  { tolerated = 0, mostMoves = Infinity }: BalanceLimits = {},
+  limits: BalanceLimits = {},
 ): Promise<BalancePlan> {
   const held = await groups.bytesOnDrives()
+  const kinds = [...Map.groupBy(drives, ({ kind }) => kind).values()]
+  const plans: BalancePlan[] = []
+  for (const some of limits.byKind === true && kinds.length > 1 ? kinds : [drives])
+    plans.push(await planAmong({ groups, held }, some, known, limits))
+  const most = (field: 'apart' | 'apartAfter' | 'apartOfSize'): number => Math.max(...plans.map((one) => one[field]))
+  return {
+    moves: plans.flatMap(({ moves }) => moves),
+    leastBytes: sum(plans, ({ leastBytes }) => leastBytes),
+    movedBytes: sum(plans, ({ movedBytes }) => movedBytes),
+    apart: most('apart'),
+    apartAfter: most('apartAfter'),
+    apartOfSize: most('apartOfSize'),
+  }
+}
+
+async function planAmong(
+  { groups, held }: { groups: GroupSource; held: ReadonlyMap<string, number> },
+  drives: readonly PlacementDrive[],
+  known: ReadonlyMap<string, PlacementDrive>,
+  { tolerated = 0, mostMoves = Infinity }: BalanceLimits,
+): Promise<BalancePlan> {
   const all = drives.map((drive): Load => ({ drive, bytes: held.get(drive.driveId) ?? 0, aim: 0 }))
   const [total, size] = [sum(all, ({ bytes }) => bytes), sum(all, ({ drive }) => drive.totalBytes)]
   for (const load of all) load.aim = (total * load.drive.totalBytes) / size

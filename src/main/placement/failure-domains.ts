@@ -2,7 +2,7 @@
  * Failure domains: a drive belongs to a node, and a node to a zone. Computes how many shards of a placement group each
  * node and zone may hold, and how much of the drives can be filled within these limits. Pure.
  */
-import type { DriveKind } from '../../shared/storage-classes.ts'
+import type { DriveKind } from '../../shared/s3/storage-classes.ts'
 
 export interface PlacementDrive {
   driveId: string

@@ -52,6 +52,7 @@ function rig(
             incoming: null,
             openedMs: 0,
             fullCopies: false,
+            storageClass: 'STANDARD',
           }
           rows.set(made.id, made)
           return Promise.resolve({ ...made })
@@ -191,7 +192,7 @@ test('what the slots want: as of the present view, or of any other drives', asyn
   }))
   const open = [...rows.values()]
   assert.ok(
-    open.length > 0 && open.every((group) => groups.slotsWith(drives)!.wants(group)),
+    open.length > 0 && open.every((group) => groups.slotsWith(drives).wants(group)),
     'in whatever order they come',
   )
   look(5)
@@ -200,9 +201,9 @@ test('what the slots want: as of the present view, or of any other drives', asyn
     [],
     'another code',
   )
-  assert.ok(open.every((group) => groups.slotsWith(drives)!.wants(group) && !groups.slots!.wants(group)))
+  assert.ok(open.every((group) => groups.slotsWith(drives).wants(group) && !groups.slots.wants(group)))
   look(0)
-  assert.deepEqual([groups.wanted().size, groups.slots, groups.slotsWith([])], [0, null, null])
+  assert.deepEqual([groups.wanted().size, groups.slots.plain.slots, groups.slotsWith([]).plain.slots], [0, null, null])
 })
 
 test('a group is known until it is loaded again; one that does not exist is an error, or null', async () => {

@@ -12,11 +12,14 @@ import type { BlobId, PgId } from '../../shared/ids.ts'
 import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, MIB, PLACEMENT_SLOTS } from '../../shared/limits.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
 import { nativeErrorKind, type Native } from '../../shared/native.ts'
+import { definitionFor, PLAIN_LAYOUT, STANDARD, type StorageClass } from '../../shared/s3/storage-classes.ts'
 import type { MetadataPart, PlacementGroup } from '../metadata/contract.ts'
-import { chooseErasureCode, type ErasureCode, type PlacementDrive, type PlacementPlan } from './erasure-code.ts'
+import { chooseClassPlan } from './class-plan.ts'
+import { RegionSlots, type ClassSlots } from './class-slots.ts'
+import type { ErasureCode, PlacementDrive, PlacementPlan } from './erasure-code.ts'
 import type { DriveSpace } from './full-copies.ts'
 import { ReencodingReserve } from './reencoding-reserve.ts'
-import { slotWinners, Slots, type GroupShape } from './slots.ts'
+import type { GroupShape } from './slots.ts'
 
 /** The drives that new shards may go to, and a number that grows whenever they change. */
 export interface DriveView {
@@ -36,6 +39,8 @@ export interface DriveView {
   turns?: number
   /** Which drives are too full for full copies of small blobs. @default all drives have plenty of space */
   space?: DriveSpace
+  /** The storage classes that operators have defined. @default none */
+  classes?: readonly StorageClass[]
 }
 
 export interface PlacementOptions {
@@ -73,6 +78,14 @@ interface Lane {
   id: PgId | null
 }
 
+/** The open groups of one storage class. */
+interface Lanes {
+  /** First one entry per lane for the erasure code, then one per lane for full copies. */
+  open: (Lane | undefined)[]
+  /** The lane that the small blobs of this moment share, and how much it has taken. */
+  shared: { lane: number; blobs: number; bytes: number }
+}
+
 /** After this many small blobs or bytes, the next ones share another lane. So a steady load still uses all drives. */
 const SHARED_LANE = { blobs: 64, bytes: 2 * MIB }
 
@@ -99,16 +112,10 @@ const spaceOf = (space?: DriveSpace): SpaceOfDrives => ({
 
 export class PlacementGroups {
   readonly #options: PlacementOptions
-  /** The cached open groups: first one entry per lane for the erasure code, then one per lane for full copies. */
-  readonly #lanes: (Lane | undefined)[] = []
+  readonly #lanes = new Map<string, Lanes>()
   /** The `DriveView.version` from which the following fields were computed. They are recomputed when it changes. */
   #viewVersion = -1
-  #drives: readonly PlacementDrive[] | null = null
-  /** The erasure code for new blobs, or null if no drive takes new shards. */
-  #plan: PlacementPlan | null = null
-  #slots: Slots | null = null
-  /** For each lane (see `Lane`), the slot that this node writes to. A slot chooses k + m drives (slots.ts). */
-  #own: readonly number[] = []
+  #slots: RegionSlots | undefined
   #wanted: WantedGroups | null = null
   #space = spaceOf()
   #noCopiesBeforeMs = -Infinity
@@ -116,12 +123,10 @@ export class PlacementGroups {
   #waitEndsMs: number | null = null
   readonly #reserve: ReencodingReserve | null
   /** Cache for `slotsWith`. */
-  #slotsWith: { drives: string; slots: Slots | null } | null = null
+  #slotsWith: { drives: string; slots: RegionSlots } | null = null
   readonly #known = new Map<PgId, PlacementGroup>()
   readonly #loading = new Map<PgId, Promise<PlacementGroup>>()
   readonly #inUse = new Map<PgId, number>()
-  /** The lane that the small blobs of this moment share, and how much it has taken. */
-  #shared = { lane: 0, blobs: Infinity, bytes: 0 }
   readonly #relocated = new Map<BlobId, PgId>()
 
   constructor(options: PlacementOptions) {
@@ -130,12 +135,11 @@ export class PlacementGroups {
   }
 
   /**
-   * The erasure code for new blobs, and whether it survives the loss of a drive, a node or a zone. It is null if no
+   * The erasure code for new blobs of STANDARD, and whether it survives the loss of a drive, a node or a zone. It is null if no
    * drive takes new shards.
    */
   get code(): PlacementPlan | null {
-    this.#refreshView()
-    return this.#plan
+    return this.slots.of(STANDARD).plan
   }
 
   /** Like `code`, but also null if writes are refused because they would have no redundancy. */
@@ -180,14 +184,15 @@ export class PlacementGroups {
    * @param bytes the size of the blob; negative if it is not known yet
    * @throws AnvilError InsufficientRedundancy, InsufficientStorage, MetadataUnavailable
    */
-  async takeForUpload(blobId: BlobId, bytes: number): Promise<GroupLease> {
+  async takeForUpload(blobId: BlobId, bytes: number, storageClass = STANDARD): Promise<GroupLease> {
     await this.waitForDrives()
     // In a nearly full region, refuse the upload if re-encoding needs the space to shrink full copies. With k = 1, the
     // erasure code is as large as full copies, so there is nothing to shrink.
-    if (this.space.isNearlyFull && (this.#plan?.k ?? 1) > 1) await this.#reserve?.admitUpload()
+    if (this.space.isNearlyFull && (this.code?.k ?? 1) > 1) await this.#reserve?.admitUpload()
     const isSmall = bytes >= 0 && bytes <= (this.#options.fullCopies?.maxBytes ?? 0)
-    const group = isSmall && this.usesFullCopies ? await this.#fullCopiesOf(this.#sharedLane(blobId, bytes)) : null
-    return group === null ? this.take(blobId) : this.#lease(group)
+    const group =
+      isSmall && this.usesFullCopies ? await this.#fullCopiesOf(this.slots.of(storageClass), blobId, bytes) : null
+    return group === null ? this.take(blobId, storageClass) : this.#lease(group)
   }
 
   /**
@@ -205,14 +210,15 @@ export class PlacementGroups {
    * @param drives the drives to choose from; by default, all drives that take new shards
    * @throws AnvilError InsufficientRedundancy, MetadataUnavailable
    */
-  async take(blobId: BlobId, drives?: readonly PlacementDrive[]): Promise<GroupLease> {
-    this.#refreshView()
+  async take(blobId: BlobId, storageClass = STANDARD, drives?: readonly PlacementDrive[]): Promise<GroupLease> {
+    const slots = (drives === undefined ? this.slots : this.#slotsOf(drives)).of(storageClass)
+    const { k, m } = this.#allowed(slots.plan)
     const lane = laneOf(blobId)
-    const plan = this.#allowed(drives === undefined ? this.#plan : this.codeOf(drives))
-    if (drives !== undefined) return this.#lease(await this.#open(slotWinners(lane, drives, plan), plan))
-    const members = this.#slots!.winners(this.#own[lane]!)
-    const group = await this.#openOf(lane, `${plan.k}+${plan.m} ${members.join()}`, () => this.#open(members, plan))
-    return this.#lease(group!)
+    const members = [...slots.winners(lane)] as PlacementGroup['members']
+    const open = async (): Promise<PlacementGroup> =>
+      this.#learn(await this.#options.metadata.groups.open(k, m, members, slots.name))
+    if (drives !== undefined) return this.#lease(await open())
+    return this.#lease((await this.#openOf(this.#lanesOf(slots), lane, `${k}+${m} ${members.join()}`, open))!)
   }
 
   /**
@@ -240,42 +246,28 @@ export class PlacementGroups {
   }
 
   /** Returns the erasure code that new groups would get if exactly these drives took new shards. */
-  codeOf(drives: readonly PlacementDrive[]): PlacementPlan | null {
-    return chooseErasureCode(drives, this.#options.erasureCode)
-  }
-
-  /** The lists of k + m drives that this node writes new blobs to, one per slot. Empty if no drive takes shards. */
-  winners(): readonly (readonly string[])[] {
-    this.#refreshView()
-    return this.#own.map((slot) => this.#slots!.winners(slot))
+  codeOf(drives: readonly PlacementDrive[], storageClass = STANDARD): PlacementPlan | null {
+    const layout = definitionFor(this.#options.view().classes ?? [], storageClass) ?? PLAIN_LAYOUT
+    return chooseClassPlan(drives, layout, this.#options.erasureCode).plan
   }
 
   /** The groups that this node wants to keep open. Returns the same object until the view of the drives changes. */
   wanted(): WantedGroups {
-    this.#refreshView()
-    const plan = this.#plan
-    if (plan === null) return (this.#wanted ??= new Set())
-    const { k, m } = plan
-    return (this.#wanted ??= new Set([
-      ...this.winners().map((members) => groupDigest({ k, m, members })),
-      ...(this.usesFullCopies && k > 1 ? this.#own : []).map((slot) =>
-        groupDigest({ k: 1, m, members: this.#slots!.fullCopies(slot), fullCopies: true }),
-      ),
-    ]))
+    const { all } = this.slots
+    return (this.#wanted ??= new Set(all.flatMap((slots) => slots.shapes(this.usesFullCopies)).map(groupDigest)))
   }
 
-  /** The slots (slots.ts), which choose the drives for new blobs on all nodes. null if no drive takes new shards. */
-  get slots(): Slots | null {
+  /** The slots (slots.ts) of all storage classes, which choose the drives for new blobs on all nodes. */
+  get slots(): RegionSlots {
     this.#refreshView()
-    return this.#slots
+    return this.#slots!
   }
 
   /** Computes the slots as they would be if exactly these drives took new shards. */
-  slotsWith(drives: readonly PlacementDrive[]): Slots | null {
-    const { turns } = this.#options.view()
-    const asked = JSON.stringify([turns, drives])
-    if (this.#slotsWith?.drives !== asked)
-      this.#slotsWith = { drives: asked, slots: this.#slotsOf(drives, this.codeOf(drives)) }
+  slotsWith(drives: readonly PlacementDrive[]): RegionSlots {
+    const { turns, classes } = this.#options.view()
+    const asked = JSON.stringify([turns, classes, drives])
+    if (this.#slotsWith?.drives !== asked) this.#slotsWith = { drives: asked, slots: this.#slotsOf(drives) }
     return this.#slotsWith.slots
   }
 
@@ -288,9 +280,11 @@ export class PlacementGroups {
 
   /** Drops sealed groups from the cache of open groups, so that no upload begins in them. Without `ids`, drops all. */
   leave(ids?: ReadonlySet<PgId>): void {
-    for (const [lane, open] of this.#lanes.entries()) {
-      // Also drop lookups that still run (`id` is null): they may return a group that has just been sealed.
-      if (open !== undefined && (open.id === null || ids?.has(open.id) !== false)) this.#lanes[lane] = undefined
+    for (const lanes of this.#lanes.values()) {
+      for (const [lane, open] of lanes.open.entries()) {
+        // Also drop lookups that still run (`id` is null): they may return a group that has just been sealed.
+        if (open !== undefined && (open.id === null || ids?.has(open.id) !== false)) lanes.open[lane] = undefined
+      }
     }
   }
 
@@ -325,19 +319,22 @@ export class PlacementGroups {
     const view = this.#options.view()
     if (view.version === this.#viewVersion) return
     this.#viewVersion = view.version
-    // Choose the erasure code again only if the drives have changed. The view also gets a new version for other
-    // reasons, such as a higher rotation counter (`turns`).
-    if (view.drives !== this.#drives) this.#plan = this.codeOf(view.drives)
-    this.#drives = view.drives
-    this.#slots = this.#slotsOf(view.drives, this.#plan)
-    this.#own = this.#slots?.ofNode(view.nodeId ?? '') ?? []
+    this.#slots = this.#slotsOf(view.drives, this.#slots)
     this.#wanted = null
     this.#waitEndsMs = null
     this.#space = spaceOf(view.space)
   }
 
-  #slotsOf(drives: readonly PlacementDrive[], plan: PlacementPlan | null): Slots | null {
-    return plan === null ? null : new Slots(drives, plan, this.#options.view().turns)
+  #slotsOf(drives: readonly PlacementDrive[], before?: RegionSlots): RegionSlots {
+    const { classes = [], nodeId = '', turns = 0 } = this.#options.view()
+    return new RegionSlots({ drives, classes, nodeId, turns, defaultCode: this.#options.erasureCode }, before)
+  }
+
+  #lanesOf({ name }: ClassSlots): Lanes {
+    let lanes = this.#lanes.get(name)
+    if (lanes === undefined)
+      this.#lanes.set(name, (lanes = { open: [], shared: { lane: 0, blobs: Infinity, bytes: 0 } }))
+    return lanes
   }
 
   /** Returns the plan if writes are allowed with it. @throws AnvilError InsufficientRedundancy otherwise */
@@ -375,31 +372,33 @@ export class PlacementGroups {
    * Returns the lane for a small blob. While other small blobs are being written, it is theirs. One flush of a drive
    * then serves them all, and the other drives need none.
    */
-  #sharedLane(blobId: BlobId, bytes: number): number {
-    const shared = this.#shared
-    const id = this.#lanes[PLACEMENT_SLOTS + shared.lane]?.id
+  #sharedLane(lanes: Lanes, blobId: BlobId, bytes: number): number {
+    const { shared } = lanes
+    const id = lanes.open[PLACEMENT_SLOTS + shared.lane]?.id
     // The id is null while the group is looked up for an upload.
     const isUsed = id === null || (id !== undefined && this.#inUse.has(id))
     if (!isUsed || shared.blobs >= SHARED_LANE.blobs || shared.bytes >= SHARED_LANE.bytes)
-      this.#shared = { lane: laneOf(blobId), blobs: 0, bytes: 0 }
-    this.#shared.blobs++
-    this.#shared.bytes += bytes
-    return this.#shared.lane
+      lanes.shared = { lane: laneOf(blobId), blobs: 0, bytes: 0 }
+    lanes.shared.blobs++
+    lanes.shared.bytes += bytes
+    return lanes.shared.lane
   }
 
   /**
-   * Returns the open group in which a small blob of this lane is stored as full copies. Returns null if full copies
-   * cannot be used now. The caller then uses the erasure code.
+   * Returns the open group in which a small blob is stored as full copies. Returns null if full copies cannot be used
+   * now. The caller then uses the erasure code.
    */
-  #fullCopiesOf(lane: number): Promise<PlacementGroup | null> | null {
-    // Make no full copies if space is short, or if k = 1: each shard of such a code is already a full copy.
-    if (this.#allowed(this.#plan).k === 1 || this.#space.isNearlyFull) return null
-    const members = this.#slots!.fullCopies(this.#own[lane]!)
+  #fullCopiesOf(slots: ClassSlots, blobId: BlobId, bytes: number): Promise<PlacementGroup | null> | null {
+    this.#allowed(slots.plan)
+    const lanes = this.#lanesOf(slots)
+    const lane = this.#sharedLane(lanes, blobId, bytes)
+    const members = slots.fullCopies(lane)
+    if (members === null || this.#space.isNearlyFull) return null
     if (members.some((driveId) => this.#space.noNewCopies.has(driveId))) return null
     if (monotonicMs() < this.#noCopiesBeforeMs) return null
-    return this.#openOf(PLACEMENT_SLOTS + lane, members.join(), async () => {
+    return this.#openOf(lanes, PLACEMENT_SLOTS + lane, members.join(), async () => {
       const { groups } = this.#options.fullCopies!.metadata
-      const group = await groups.openFullCopies([...members] as PlacementGroup['members'])
+      const group = await groups.openFullCopies([...members] as PlacementGroup['members'], slots.name)
       if (group !== null) return this.#learn(group)
       this.#noCopiesBeforeMs = monotonicMs() + OLDER_NODES_RETRY_MS
       return null
@@ -407,28 +406,24 @@ export class PlacementGroups {
   }
 
   /** Returns the lane's cached open group. Calls `lookUp` if there is none, or if the `wanted` drives have changed. */
-  #openOf(lane: number, wanted: string, lookUp: () => Lane['group']): Lane['group'] {
-    const known = this.#lanes[lane]
+  #openOf({ open: lanes }: Lanes, lane: number, wanted: string, lookUp: () => Lane['group']): Lane['group'] {
+    const known = lanes[lane]
     if (known?.members === wanted) return known.group
     const open: Lane = { members: wanted, group: lookUp(), id: null }
-    this.#lanes[lane] = open
+    lanes[lane] = open
     // Do not cache a lookup that fails or finds no group, so that the next upload of this lane tries again.
     const forget = (): void => {
-      if (this.#lanes[lane] === open) this.#lanes[lane] = undefined
+      if (lanes[lane] === open) lanes[lane] = undefined
     }
     open.group.then((group) => (group === null ? forget() : void (open.id = group.id)), forget)
     return open.group
-  }
-
-  async #open(members: readonly string[], { k, m }: PlacementPlan): Promise<PlacementGroup> {
-    return this.#learn(await this.#options.metadata.groups.open(k, m, [...members] as PlacementGroup['members']))
   }
 }
 
 const laneOf = (blobId: BlobId): number => Number.parseInt(blobId.slice(24, 28), 16) % PLACEMENT_SLOTS
 
 /**
- * The hashes (`groupDigest`) of the groups that a node wants to keep open for its uploads, at most two for each lane.
+ * The hashes (`groupDigest`) of the groups that a node wants to keep open for its uploads, at most two for each lane and class.
  * The set is empty if no drive takes new shards.
  */
 export type WantedGroups = ReadonlySet<number>
@@ -437,8 +432,9 @@ export type WantedGroups = ReadonlySet<number>
  * Hashes a group's code and ordered drives to one number: the first 52 bits of SHA-256. A collision is harmless: at
  * worst, a group stays open although no node writes to it.
  */
-export function groupDigest({ k, m, members, fullCopies = false }: GroupShape): number {
+export function groupDigest({ k, m, members, fullCopies = false, storageClass = STANDARD }: GroupShape): number {
   const digest = createHash('sha256')
+    .update(storageClass === STANDARD ? '' : `${storageClass} `)
     .update(`${fullCopies ? 'full copies ' : ''}${k}+${m}:${members.join(',')}`)
     .digest()
   return digest.readUIntBE(0, 6) * 16 + (digest[6]! >> 4)

@@ -1,29 +1,33 @@
 /**
  * Decides whether a placement group needs a move of one shard, re-encoding, or nothing. A group needs one of these if
  * the drives now allow a better erasure code, if some of its drives ("members") are dead or being drained, or if too
- * many of them are on one node or in one zone. No I/O.
+ * many of them are on one node or in one zone. It also needs one if it differs from its storage class. No I/O.
  *
  * Data is never rewritten back and forth (rule `one-direction`). A group is re-encoded to a code with more shards only
- * if that code protects better. Any other re-encoding must let the data survive more lost drives, nodes or zones, and
+ * if that code protects better, or if its class names that code. Any other re-encoding must let the data survive more lost drives, nodes or zones, and
  * must not lower any of these three numbers. New groups have the current code and no dead drive, so they need no
  * further change.
  */
+import {
+  aimOf,
+  hasOtherCode,
+  isStray,
+  kindFor,
+  targetOf,
+  type ClassSituations,
+  type GroupOfClass,
+} from './class-aim.ts'
 import { isNarrower, type ErasureCode, type PlacementPlan } from './erasure-code.ts'
 import type { PlacementDrive } from './failure-domains.ts'
 import { lossesSurvived, protectsAsWell, survivesMore, type LossesSurvived } from './losses-survived.ts'
 import { replacementFor } from './replacement.ts'
 
-export interface GroupInNeed {
+export interface GroupInNeed extends GroupOfClass {
   id: number
-  k: number
-  m: number
-  members: readonly string[]
-  /** Whether the group stores small blobs as full copies, so that k = 1 is intended (full-copies.ts). @default false */
-  fullCopies?: boolean
 }
 
 /** The state of the drives on which the decision is based. */
-export interface DriveSituation {
+export interface DriveSituation extends ClassSituations {
   /** Drives that take new shards. */
   placeable: readonly PlacementDrive[]
   /** All drives whose node is known, including absent drives, by id. */
@@ -82,12 +86,13 @@ export const membersToSpare = (
  * @param noRoom true if re-encoding has failed for lack of space. A move is then preferred, because it needs less.
  */
 export function remedyFor(group: GroupInNeed, situation: DriveSituation, noRoom = false): Remedy {
-  const { code, settledCode, fresh } = situation
+  const { code, settledCode, fresh } = aimOf(group, situation)
   if (!group.members.some((driveId) => isDead(driveId, situation))) {
     const wider = code !== null && settledCode !== null && isBelow(group, code) && isBelow(group, settledCode)
-    if (!noRoom && (wider || misplaced(group, situation))) return { kind: 're-encode' }
+    if (!noRoom && (wider || hasOtherCode(group, situation) || misplaced(group, situation)))
+      return { kind: 're-encode' }
     const index = group.members.findIndex((driveId) => situation.drained.has(driveId))
-    return index === -1 ? { kind: 'none' } : withoutDrained(group, index, situation, noRoom)
+    return index === -1 ? withoutStrays(group, situation, noRoom) : withoutDrained(group, index, situation, noRoom)
   }
   // Nothing can be rebuilt if fewer than k members remain. Only drives that an operator has declared `lost` are ruled
   // out here. A drive that is `gone` has only been away for long, and may still come back.
@@ -124,7 +129,8 @@ const isBelow = (group: GroupInNeed, code: ErasureCode): boolean =>
  * @param usual the code that all drives in service (`drivesInService`) would allow, including full and absent ones
  */
 export function mayGiveUpCopies(group: GroupInNeed, situation: DriveSituation, usual: PlacementPlan): boolean {
-  const { code, fresh, whole } = situation
+  const { whole } = situation
+  const { code, fresh } = targetOf(group, situation)
   if (code === null || code.k === 1 || fresh === null) return false
   const now = lossesSurvived(group.k, placesOf(group.members, situation))
   if (now === null) return false
@@ -145,14 +151,15 @@ export const drivesInService = (situation: DriveSituation): PlacementDrive[] =>
  * re-encoding the group. The shard stays if both would weaken the group's protection more than the drain allows.
  */
 function withoutDrained(group: GroupInNeed, index: number, situation: DriveSituation, noRoom: boolean): Remedy {
-  const { placeable, known, drained, fresh, whole } = situation
+  const { drained, whole } = situation
+  const { fresh } = aimOf(group, situation)
   const now = protectionToKeep(group, situation)
   const { weaker } = drained.get(group.members[index]!)!
   const suffices = (then: LossesSurvived | null): boolean =>
     then !== null && now !== null && (protectsAsWell(then, now) || (weaker && then.drives > 0))
-  const to = replacementFor(group, index, placeable, known)
+  const to = newMember(group, index, situation)
   const moved = to === null ? null : lossesSurvived(group.k, placesOf(group.members.with(index, to), situation))
-  const reencodes = whole && !noRoom && suffices(fresh)
+  const reencodes = whole && !noRoom && suffices(targetOf(group, situation).fresh)
   // Skip the move if a new group would survive more losses than this group after the move. The group would then be
   // re-encoded anyway.
   const lasts = moved !== null && (!reencodes || !survivesMore(fresh!, moved))
@@ -160,13 +167,33 @@ function withoutDrained(group: GroupInNeed, index: number, situation: DriveSitua
   return reencodes ? { kind: 're-encode' } : { kind: 'wait' }
 }
 
+/** Decides how to bring shards from another kind of drive to the kind of their class. They stay if that protects less. */
+function withoutStrays(group: GroupInNeed, situation: DriveSituation, noRoom: boolean): Remedy {
+  if (situation.classes === undefined) return { kind: 'none' }
+  const strays = [...group.members.keys()].filter((index) => isStray(group, index, situation))
+  const { fresh } = targetOf(group, situation)
+  const now = strays.length === 0 ? null : protectionToKeep(group, situation)
+  if (now === null || fresh === null) return { kind: 'none' }
+  for (const index of strays) {
+    const to = newMember(group, index, situation)
+    if (to === null || situation.known.get(to)?.kind !== kindFor(group, index, situation)) continue
+    const moved = lossesSurvived(group.k, placesOf(group.members.with(index, to), situation))
+    if (moved !== null && protectsAsWell(moved, now) && !survivesMore(fresh, moved)) return { kind: 'move', index, to }
+  }
+  return !noRoom && protectsAsWell(fresh, now) ? { kind: 're-encode' } : { kind: 'none' }
+}
+
+const newMember = (group: GroupInNeed, index: number, situation: DriveSituation): string | null =>
+  replacementFor(group, index, situation.placeable, situation.known, kindFor(group, index, situation))
+
 /**
  * Returns how many losses a group must still survive after a drain: normally as many as now. Full copies may by chance
  * survive more lost nodes or zones than a new group does. A drain need not keep that extra protection, because it might
  * never find drives that provide it.
  */
 function protectionToKeep(group: GroupInNeed, situation: DriveSituation): LossesSurvived | null {
-  const { fresh, whole } = situation
+  const { whole } = situation
+  const { fresh } = aimOf(group, situation)
   const now = lossesSurvived(group.k, placesOf(group.members, situation))
   if (group.fullCopies !== true || !whole || now === null || fresh === null) return now
   return { drives: now.drives, nodes: Math.min(now.nodes, fresh.nodes), zones: Math.min(now.zones, fresh.zones) }
@@ -177,7 +204,8 @@ function protectionToKeep(group: GroupInNeed, situation: DriveSituation): Losses
  * an operator gives a node another zone, or moves the drives of one host into several hosts.
  */
 function misplaced(group: GroupInNeed, situation: DriveSituation): boolean {
-  const { fresh, whole } = situation
+  const { whole } = situation
+  const { fresh } = aimOf(group, situation)
   const survived = lossesSurvived(group.k, placesOf(group.members, situation))
   return whole && fresh !== null && survived !== null && survivesMore(fresh, survived)
 }
@@ -207,7 +235,7 @@ function afterMoves(
   let first: { index: number; to: string } | null = null
   for (const [index, driveId] of group.members.entries()) {
     if (!isDead(driveId, situation)) continue
-    const to = replacementFor({ ...group, members }, index, situation.placeable, situation.known)
+    const to = newMember({ ...group, members }, index, situation)
     if (to === null) break
     members[index] = to
     first ??= { index, to }

@@ -1,4 +1,5 @@
 /** Chooses the drive that takes over a shard of a placement group from a dead or drained drive. No I/O. */
+import type { DriveKind } from '../../shared/s3/storage-classes.ts'
 import { zoneOf, type PlacementDrive } from './failure-domains.ts'
 import { scoreOf, seedsOfDrives } from './id-hash.ts'
 
@@ -18,6 +19,7 @@ export interface ReplaceableGroup {
  *
  * @param drives drives that take new shards now
  * @param known all known drives by id, to look up the nodes and zones of the shards that stay
+ * @param kind is preferred among the drives that protect the group equally well
  * @returns null if every drive already holds a shard of the group
  */
 export function replacementFor(
@@ -25,6 +27,7 @@ export function replacementFor(
   index: number,
   drives: readonly PlacementDrive[],
   known: ReadonlyMap<string, PlacementDrive>,
+  kind?: DriveKind,
 ): string | null {
   const members = new Set(group.members)
   const onNode = new Map<string, number>()
@@ -41,7 +44,8 @@ export function replacementFor(
     const drive = drives[i]!
     const score = scoreOf(drive, seeds, group.id)
     if ((best?.crowding === 0 && score <= best.score) || members.has(drive.driveId)) continue
-    const crowding = beyond(onNode.get(drive.nodeId)) * group.members.length + beyond(inZone.get(zoneOf(drive)))
+    const shards = beyond(onNode.get(drive.nodeId)) * group.members.length + beyond(inZone.get(zoneOf(drive)))
+    const crowding = 2 * shards + Number(kind !== undefined && drive.kind !== kind)
     if (best === null || crowding < best.crowding || (crowding === best.crowding && score > best.score))
       best = { driveId: drive.driveId, crowding, score }
   }

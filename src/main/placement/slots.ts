@@ -53,6 +53,8 @@ export interface GroupShape {
   members: readonly string[]
   /** Whether the group stores small blobs as full copies (full-copies.ts). @default false */
   fullCopies?: boolean
+  /** @default STANDARD */
+  storageClass?: string
 }
 
 export class Slots {
@@ -124,7 +126,7 @@ export class Slots {
 
   /** Whether any slot of the cluster chooses exactly this code and these drives now. */
   wants({ k, m, members, fullCopies = false }: GroupShape): boolean {
-    if (m !== this.#plan.m || (fullCopies ? this.#plan.k === 1 : k !== this.#plan.k)) return false
+    if (m !== this.#plan.m || (!fullCopies && k !== this.#plan.k)) return false
     const [first, ...others] = members.map(seedsOf)
     for (let lane = 0; lane < PLACEMENT_SLOTS; lane++) {
       const slot = this.#slotOfDrive(first!, lane)

@@ -8,6 +8,7 @@ import { insertAudit } from '../directory/audit-log.ts'
 import { setTenantQuota, TENANT_QUOTA } from '../directory/quotas.ts'
 import { withClient } from '../postgres/connection.ts'
 import { applyBucket, type RegionalStep } from './buckets.ts'
+import { planClasses } from './classes.ts'
 import type { ProvisionFile, WantedTenant } from './file.ts'
 import { applyIdentities } from './identities.ts'
 import { checkedAt, isRefusal } from './mistakes.ts'
@@ -40,13 +41,16 @@ export function applyProvisionFile(file: ProvisionFile, options: ApplyOptions): 
     )
     await client.query(`SELECT pg_advisory_lock(${PROVISION_LOCK})`)
     await client.query('BEGIN')
-    const { changes, steps } = await changeDirectory(client, file, options)
+    const classes = await planClasses(file.storageClasses, options)
+    const { changes: ofTenants, steps } = await changeDirectory(client, file, { ...options, classNames: classes.names })
+    const changes = [...classes.changes, ...ofTenants]
     if (options.dryRun === true) return changes
     for (const { tenant, resource, action } of changes) {
       const details = { file: file.path, tenant, change: action }
       await insertAudit(client, { ...options.by, tenantId: null, address: '', resource, details })
     }
     await client.query('COMMIT')
+    await classes.run()
     await runRegionalSteps(steps)
     return changes
   })
@@ -56,7 +60,7 @@ export function applyProvisionFile(file: ProvisionFile, options: ApplyOptions): 
 async function changeDirectory(
   client: ClientBase,
   { tenants }: ProvisionFile,
-  target: Target,
+  target: Target & Pick<TenantRun, 'classNames'>,
 ): Promise<{ changes: Change[]; steps: RegionalStep[] }> {
   const changes: Change[] = []
   const runs = new Map<WantedTenant, TenantRun>()

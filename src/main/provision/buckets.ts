@@ -6,7 +6,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { AdminError } from '../../shared/admin-error.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { TenantId } from '../../shared/ids.ts'
+import { transitionsOf } from '../../shared/s3/lifecycle.ts'
+import { STANDARD } from '../../shared/s3/storage-classes.ts'
 import { parseBucketPolicy, withPublicAccess } from '../access/index.ts'
+import { earlierNodesText } from '../admin/classes.ts'
 import { tenantId as idOfTenant } from '../admin/tenants.ts'
 import type { ConfigurationName } from '../directory/bucket-configuration/index.ts'
 import type { PublicAccessBlock } from '../directory/bucket-configuration/public-access-block.ts'
@@ -51,6 +54,7 @@ export function applyBucket(run: TenantRun, { name, value: wanted, place }: Want
       // Only a quota can be empty, and that means no limit.
       await configure(run, bucket, kind, document === '{}' ? null : document, one.place)
     }
+    await applyClasses(run, bucket, wanted)
     await applyPolicy(run, bucket, wanted)
     if (wanted.public?.value === false) await ignorePublicAcls(run, bucket, wanted.public.place)
     return steps
@@ -78,6 +82,27 @@ async function configure(
 ): Promise<void> {
   await checkedAt(place, () => writeConfiguration(run.client, id, kind, () => document))
   run.note(`bucket ${name}`, `set ${kind}`)
+}
+
+/** Checks the classes that the bucket names, and sets its default class. */
+async function applyClasses(
+  run: TenantRun,
+  bucket: Bucket,
+  { lifecycle, storageClass }: WantedBucket['value'],
+): Promise<void> {
+  const requireDefined = (name: string, place: Place): void => {
+    if (!run.classNames.has(name)) throw mistake(place, `${name} is not defined: add it to storageClasses`)
+  }
+  for (const transition of lifecycle?.value.flatMap(transitionsOf) ?? [])
+    requireDefined(transition.storageClass, lifecycle!.place)
+  if (storageClass === undefined || storageClass.value === (bucket.configuration.storageClass ?? STANDARD)) return
+  const { value: name, place } = storageClass
+  requireDefined(name, place)
+  // A node of an earlier version cannot serve a bucket with this configuration.
+  const earlier = name === STANDARD ? '' : await earlierNodesText(run.classRegion.metadata)
+  if (earlier === '') await configure(run, bucket, 'storageClass', name === STANDARD ? null : name, place)
+  else if (run.postpone === undefined) throw mistake(place, earlier)
+  else run.postpone(earlier)
 }
 
 /** `public` is one statement in the policy: in that of the file, or else in the one that the bucket has. */

@@ -3,6 +3,7 @@ import { AdminError } from '../../shared/admin-error.ts'
 import { MIB } from '../../shared/limits.ts'
 import { readCount, readSize, type Quota } from '../../shared/quota.ts'
 import { isBucketName } from '../../shared/s3/bucket-name.ts'
+import { STORAGE_CLASSES } from '../../shared/s3/storage-classes.ts'
 import { readTextFile, TextFileError } from '../../shared/text-file.ts'
 import { checkNewPolicy, parseBucketPolicy } from '../access/index.ts'
 import { requireName } from '../admin/tenants.ts'
@@ -10,6 +11,7 @@ import type { Environment } from '../config/load.ts'
 import { NAME } from '../../shared/s3/iam-names.ts'
 import { keyForm } from './access-keys.ts'
 import * as aws from './aws-documents.ts'
+import { classesForm, type WantedClasses } from './classes.ts'
 import { about, converted, fields, flag, list, mayBeEmpty, named, oneOf, placed, shortOrLong, text } from './forms.ts'
 import type { Form, Placed, TypeOf } from './forms.ts'
 import { mistake, ProvisionError, readEach } from './mistakes.ts'
@@ -21,6 +23,7 @@ export type WantedBucket = Placed<TypeOf<typeof bucketForm>> & { name: string }
 export interface ProvisionFile {
   path: string
   tenants: WantedTenant[]
+  storageClasses: WantedClasses
 }
 
 const MAX_FILE_BYTES = 4 * MIB
@@ -32,7 +35,7 @@ const MAX_FILE_BYTES = 4 * MIB
 export async function readProvisionFile(path: string, env: Environment): Promise<ProvisionFile> {
   const tree = parseTree(path, textAt(path))
   if (tree.kind === 'empty') throw mistake(tree, 'the file is empty. It needs the key tenants')
-  const { tenants } = await fileForm(env).read(tree)
+  const { tenants, storageClasses = [] } = await fileForm(env).read(tree)
   const keys = tenants.flatMap(({ value }) => value.users ?? []).flatMap(({ value }) => value.keys ?? [])
   await requireUnique(
     'access key',
@@ -42,7 +45,7 @@ export async function readProvisionFile(path: string, env: Environment): Promise
     'bucket',
     tenants.flatMap(({ value }) => value.buckets ?? []),
   )
-  return { path, tenants }
+  return { path, tenants, storageClasses }
 }
 
 /** The JSON schema of the file, for editors. */
@@ -96,6 +99,7 @@ const bucketForm = fields({
   cors: about('The JSON of `aws s3api put-bucket-cors`.', placed(aws.cors)),
   policy: about('The JSON of `aws s3api put-bucket-policy`.', aws.policy),
   public: about('Whether anybody may read and list the bucket without keys.', placed(flag)),
+  storageClass: about('The class of new objects whose request names none.', placed(oneOf(...STORAGE_CLASSES))),
   quota: about('What the bucket may hold. {} means no limit.', quotaForm),
 })
 
@@ -142,6 +146,7 @@ const fileForm = (env: Environment) =>
   fields(
     {
       $schema: about('Where an editor finds this schema. Anvil ignores it.', text),
+      storageClasses: about('Storage classes of the region by name, such as STANDARD_IA.', classesForm),
       tenants: about(
         'Tenants by name. A new deployment has the tenant `default`.',
         named(requireName, mayBeEmpty(tenantForm(env))),

@@ -38,6 +38,9 @@ export function oneAtATime(
     get idleMs() {
       return task.idleMs
     },
+    get rest() {
+      return task.rest ?? 0
+    },
     leads: () => leads,
     // A node without the lease need not poll for it while nothing changes in the region. If the lease holder dies or
     // stops, the cluster's membership changes, and that wakes the task on the other nodes.

@@ -27,6 +27,22 @@ export interface LifecycleRule {
   /** Noncurrent versions expire after `days`. The newest `keep` of them stay, whatever their age. */
   noncurrent?: { days: number; keep?: number }
   abortUploadsAfterDays?: number
+  transitions?: Transition[]
+  noncurrentTransitions?: Transition[]
+}
+
+/** A move to another storage class, after `days` or from `dateMs` on. */
+export interface Transition {
+  days?: number
+  dateMs?: number
+  /** The newest `keep` noncurrent versions stay in their class. */
+  keep?: number
+  storageClass: string
+}
+
+export interface NoncurrentAge {
+  noncurrentSinceMs: number | null
+  newerNoncurrent: number
 }
 
 export interface FilteredObject {
@@ -67,4 +83,40 @@ export function expirationOf(
     if (matchesFilter(filter, object)) first = { atMs, ruleId: id }
   }
   return first
+}
+
+/** Smaller objects move only under a filter that names a size. */
+const LEAST_MOVED_BYTES = 128 * 1024
+
+export const transitionsOf = ({ transitions = [], noncurrentTransitions = [] }: LifecycleRule): Transition[] => [
+  ...transitions,
+  ...noncurrentTransitions,
+]
+
+export const transitionFilter = (filter: LifecycleFilter): LifecycleFilter =>
+  (filter.sizeAbove ?? filter.sizeBelow) === undefined ? { ...filter, sizeAbove: LEAST_MOVED_BYTES - 1 } : filter
+
+/**
+ * The storage classes to which these rules want a version moved by now.
+ * @param age null for the current version
+ */
+export function dueClasses(
+  rules: readonly LifecycleRule[],
+  object: FilteredObject & { modifiedMs: number },
+  age: NoncurrentAge | null,
+  nowMs: number,
+  dayMs: number,
+): Set<string> {
+  const sinceMs = age === null ? object.modifiedMs : (age.noncurrentSinceMs ?? Infinity)
+  const isDue = ({ days, dateMs = Infinity, keep = 0 }: Transition): boolean =>
+    days === undefined
+      ? dateMs <= nowMs
+      : sinceMs <= daysAgoMs(days, nowMs, dayMs) && (age?.newerNoncurrent ?? 0) >= keep
+  return new Set(
+    rules
+      .filter(({ filter }) => matchesFilter(transitionFilter(filter), object))
+      .flatMap((rule) => (age === null ? rule.transitions : rule.noncurrentTransitions) ?? [])
+      .filter(isDue)
+      .map(({ storageClass }) => storageClass),
+  )
 }

@@ -308,8 +308,18 @@ export const bucketErrors: ErrorTable = {
     [
       'NotImplemented',
       501,
-      'a rule moves objects to another storage class',
-      { body: rules(lifecycle('<Transition/>')) },
+      'a rule moves objects to an archive class, or the region has no storage classes',
+      { body: rules(lifecycle('<Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition>')) },
+    ],
+    [
+      'InvalidArgument',
+      400,
+      'objects expire before they move',
+      {
+        body: rules(
+          lifecycle(`${days(1)}<Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition>`),
+        ),
+      },
     ],
   ],
   DeleteBucketLifecycle: [],

@@ -10,7 +10,7 @@ export const REFUSED: readonly RegExp[] = [
   /event-hold|EventHold/,
   /TargetGrants/,
   /^PutBucketNotificationConfiguration (Topic|CloudFunction|EventBridge)/,
-  /^PutBucketLifecycleConfiguration (x-amz-transition-|.*Transition\/)/,
+  /^PutBucketLifecycleConfiguration x-amz-transition-/,
   /^PutBucketReplication Rule\/(SourceSelectionCriteria|ExistingObjectReplication)/,
   /^PutBucketReplication Rule\/Destination\/(Account|AccessControlTranslation|EncryptionConfiguration|ReplicationTime|Metrics)/,
 ]

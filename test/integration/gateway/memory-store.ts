@@ -80,6 +80,10 @@ export class MemoryStore extends MemoryBodies implements ObjectStore {
     this.#directory = directory
   }
 
+  definedClasses = () => Promise.resolve([])
+  knownClasses = () => []
+  transitionObject = () => Promise.reject(new Error('this store has no drives'))
+
   of(): this {
     return this
   }

@@ -114,7 +114,7 @@ test('everything in a bucket moves, there and back, and nothing stays', async ()
   const complete = await upload('in progress')
   await rig.metadata.buckets.setVersioning(bucket.id, 'Enabled')
   await put(store, bucket, 'blob', data.large)
-  await rig.metadata.lifecycle.notePass(bucket.id, { name: 'pass', place: null })
+  await rig.metadata.lifecycle.notePass(bucket.id, { name: 'pass', place: null }, 'expiry')
   await rig.metadata.inventories.noteWritten(bucket.id, 'list', 'now', ['list'])
   // A bucket moves only after its import has ended.
   const importId = randomUUID()
@@ -146,7 +146,7 @@ test('everything in a bucket moves, there and back, and nothing stays', async ()
       versions,
     )
     assert.deepEqual((await metadata.checks.accounts(bucket.id, false)).findings, [])
-    assert.equal((await metadata.lifecycle.passes([bucket.id])).passes.get(bucket.id)?.name, 'pass')
+    assert.equal((await metadata.lifecycle.passes([bucket.id], 'expiry')).passes.get(bucket.id)?.name, 'pass')
     assert.equal((await metadata.inventories.written([bucket.id])).written.length, 1)
     assert.equal((await metadata.imports.progress()).get(bucket.id)?.phase, 'ended')
     for (const [key, body] of Object.entries({

@@ -7,7 +7,7 @@ import { groupUpkeep } from '../../../src/main/maintenance/collection/groups-upk
 import { shardMoves } from '../../../src/main/maintenance/moves/moves.ts'
 import { orphanCollection } from '../../../src/main/maintenance/collection/orphans.ts'
 import { RemovalGuard } from '../../../src/main/maintenance/collection/removal-guard.ts'
-import { storedBytes } from '../../../src/main/maintenance/repair/repair.ts'
+import { storedBytes } from '../../../src/main/placement/reencode-blob.ts'
 import type { DriveId, NodeId, PgId } from '../../../src/shared/ids.ts'
 import { GIB } from '../../../src/shared/limits.ts'
 import { bytes } from '../../support/bytes.ts'

@@ -181,7 +181,7 @@ for (const size of [100_000, 5 * MIB])
     const put = async () => feed(await store.putObject(putting(bucket, size)), data)
     // Every upload takes the same lane.
     const take = groups.take.bind(groups)
-    groups.take = (_blobId, drives) => take('0'.repeat(32) as BlobId, drives)
+    groups.take = (_blobId, ...rest) => take('0'.repeat(32) as BlobId, ...rest)
     const lease = await groups.takeForUpload('0'.repeat(32) as BlobId, size)
     lease.release()
     const { id } = lease.group

@@ -27,6 +27,7 @@ before(async () => {
     keyring,
     bucketTable: () => regional.metadata.buckets,
     lastBucketId: () => regional.metadata.buckets.lastId(),
+    classRegion: { metadata: regional.metadata, erasureCode: 'auto', by: 'tester' },
     by: { actor: 'tester', action: 'test' },
   }
   await migrate(options.global, MIGRATIONS.global)

@@ -95,7 +95,10 @@ const MISTAKES: [text: string, reason: RegExp][] = [
     /not in this bucket/,
   ],
   [withRule('{ Status: Enabled, Filter: {}, Expiration: { Days: 0 } }'), /positive integer/],
-  [withRule('{ Status: Enabled, Filter: {}, Transitions: [{ Days: 1 }] }'), /Transition is not supported/],
+  [
+    withRule('{ Status: Enabled, Filter: {}, Transitions: [{ Days: 1 }] }'),
+    /Transition\/StorageClass must be one of STANDARD_IA/,
+  ],
   // Each of these three would otherwise be a rule that deletes every object.
   [withRule('{ Status: Enabled, Filter: logs/, Expiration: { Days: 1 } }'), /must be a map/],
   [withRule('{ Status: Enabled, Filter: { Prefix: }, Expiration: { Days: 1 } }'), /has no value/],

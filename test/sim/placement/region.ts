@@ -102,7 +102,7 @@ export class Region {
       row.bytes += blobBytes
       if (row.bytes < fullBytes) continue
       this.seal(row.id)
-      this.#turns += this.writers[0]!.slots!.turnsPerFullGroup
+      this.#turns += this.writers[0]!.slots.plain.slots!.turnsPerFullGroup
       if (wholeSteps(this.#turns) !== this.#view.turns) {
         this.#view = { ...this.#view, version: this.#view.version + 1, turns: wholeSteps(this.#turns) }
         if (this.#view.version % UPKEEP_EVERY === 0) this.#upkeep()
@@ -148,7 +148,7 @@ export class Region {
 
   /** Seals what no slot wants any more, as groups-upkeep.ts does. */
   #upkeep(): void {
-    for (const group of this.openGroups) if (!this.writers[0]!.slots!.wants(group)) this.seal(group.id)
+    for (const group of this.openGroups) if (!this.writers[0]!.slots.wants(group)) this.seal(group.id)
   }
 
   #find(k: number, m: number, members: DriveId[]): PlacementGroup {
@@ -166,6 +166,7 @@ export class Region {
       openedMs: 0,
       incoming: null,
       fullCopies: false,
+      storageClass: 'STANDARD',
     }
     this.groups.set(group.id, group)
     this.#open.set(keyOf(group), group)

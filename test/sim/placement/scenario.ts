@@ -2,7 +2,6 @@
 import type { PlacementGroup } from '../../../src/main/metadata/contract.ts'
 import { balancePlan } from '../../../src/main/placement/balance.ts'
 import { chooseErasureCode, type PlacementDrive } from '../../../src/main/placement/erasure-code.ts'
-import { leastSurvived, lossesSurvived } from '../../../src/main/placement/losses-survived.ts'
 import { remedyFor, type DriveSituation } from '../../../src/main/placement/remedy.ts'
 import { TIB } from '../../../src/shared/limits.ts'
 import type { DriveId } from '../../../src/shared/ids.ts'
@@ -73,7 +72,7 @@ export async function play({ hosts, drivesPerHost, writtenTib, writers, seed }: 
   region.join(1)
   const wantedMs = time(() => region.writers[0]!.wanted())
   const codeMs = time(() => chooseErasureCode(region.drives, 'auto'))
-  const kept = before.filter((group) => region.writers[0]!.slots!.wants(group)).length / before.length
+  const kept = before.filter((group) => region.writers[0]!.slots.wants(group)).length / before.length
   const source = sourceOf(groups)
   const beganCpu = process.threadCpuUsage()
   const blocked = longestTurn()
@@ -114,14 +113,7 @@ function empty(region: Region, nodeId: string, why: 'gone' | 'drained'): Change 
     lost: new Set(),
     gone: why === 'gone' ? leaving : new Set(),
     drained: new Map(why === 'drained' ? [...leaving].map((id) => [id, { weaker: false }]) : []),
-    fresh: leastSurvived(
-      writer.winners().map((members) =>
-        lossesSurvived(
-          code.k,
-          members.map((id) => known.get(id)!),
-        ),
-      ),
-    ),
+    fresh: writer.slots.plain.survived,
   }
   let [least, moved, moves] = [0, 0, 0]
   const needy = [...region.groups.values()].filter(({ members }) => members.some((id) => leaving.has(id)))

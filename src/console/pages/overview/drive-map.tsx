@@ -59,7 +59,7 @@ function DriveCell({ drive }: { drive: Drive }): VNode {
   const { path, state, totalBytes, freeBytes } = drive
   const used = freeBytes < 0 ? 0 : 1 - freeBytes / Math.max(1, totalBytes)
   const usage = freeBytes < 0 ? '' : `, ${percent(used)} of ${bytes(totalBytes)} in use`
-  const text = `${path || drive.id}: ${state}${usage}`
+  const text = `${path || drive.id}: ${state}${usage}${drive.kind && `, ${drive.kind.toUpperCase()}`}`
   return (
     <li class={`drive ${driveHealth(drive)}`} title={text}>
       <span class="hidden-text">{text}</span>

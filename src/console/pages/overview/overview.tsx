@@ -102,6 +102,14 @@ function Redundancy({ state }: { state: ClusterStatus }): VNode {
       <dl class="card-body facts even">
         <dt>New objects survive the loss of</dt>
         <dd>{parity === 0 ? 'no drive' : `any ${count(parity, 'drive')}`}</dd>
+        {redundancy.betterCode !== '' && (
+          <>
+            <dt>A code that fits better</dt>
+            <dd>
+              {redundancy.betterCode.replace('+', ' + ')}: see <code>anvil admin plan</code>
+            </dd>
+          </>
+        )}
         <dt>All data survives the loss of a drive</dt>
         <dd>{may(singleDriveAtRisk)}</dd>
         <dt>All data survives the loss of a host</dt>

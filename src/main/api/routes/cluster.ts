@@ -17,6 +17,7 @@ const drain = object({
 const drive = object({
   id: text(),
   state: text({ about: 'online, full, drained, hung, failed, offline or lost.' }),
+  kind: text({ about: 'ssd or hdd. Empty if it is not known.' }),
   path: long(),
   totalBytes: number(),
   freeBytes: number('-1 if it is not known.'),
@@ -63,6 +64,15 @@ const healthCheck = object({
   next: long('What to do, with the command.'),
 })
 
+const classSpace = object({
+  name: text(),
+  layout: text({ about: 'For people, such as "8+3 on hdd".' }),
+  objectBytes: number('Each byte once, with deleted data that is not removed yet.'),
+  storedBytes: number('With parity and full copies.'),
+  oldBytes: number('The part of objectBytes that keeps the code or kind of an earlier definition.'),
+  movingBytes: number('The part that gets the code and kind of the class as soon as the drives allow.'),
+})
+
 const space = object({
   objectBytes: number('Objects, their older versions and the parts of running uploads, each byte once.'),
   parityBytes: number(),
@@ -76,6 +86,7 @@ const space = object({
   totalBytes: number('The size of these file systems.'),
   deletedUntilMs: number('Until when the last of the deleted data is kept. 0 if it may go now.'),
   missingNodes: list(text({ about: 'A node whose drives are left out.' })),
+  classes: list(classSpace),
 })
 
 /** The same fields as in `anvil cluster status --json`. proto/anvil/v1/cluster.proto explains the fields. */
@@ -87,6 +98,7 @@ export const clusterStatus = object({
   nodes: list(node),
   redundancy: object({
     code: text({ about: 'The erasure code of new objects, as K+M. Empty if no object can be written.' }),
+    betterCode: text({ about: 'A code that would store more or survive more. Empty if there is none.' }),
     objectsBelowFull: number(),
     shardsToRepair: number(),
     groupsBelowFull: number(),

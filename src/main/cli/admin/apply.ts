@@ -13,7 +13,9 @@ import { lastBucketId } from '../../objects/last-bucket-id.ts'
 export function addApplyCommand(admin: Command): void {
   admin
     .command('apply')
-    .description('create and change the tenants, buckets, users, groups, policies and keys of a file; deletes nothing')
+    .description(
+      'create and change the storage classes, tenants, buckets, users, groups, policies and keys of a file; deletes nothing',
+    )
     .argument('<file>', 'YAML or JSON, as for ANVIL_PROVISION_FILE')
     .option('--dry-run', 'only show what would change')
     .option('--json', 'print JSON')
@@ -43,7 +45,7 @@ async function apply(path: string, dryRun: boolean): Promise<Change[]> {
   ])
   const file = await readProvisionFile(path, process.env)
   return withDirectory((_client, keyring, databases) =>
-    withRegion(databases, async (_region, each) => {
+    withRegion(databases, async (metadata, each) => {
       const { config, global } = databases
       const changes = await applyProvisionFile(file, {
         config,
@@ -52,6 +54,7 @@ async function apply(path: string, dryRun: boolean): Promise<Change[]> {
         dryRun,
         bucketTable: ({ database }) => each.get(database?.number ?? 0)!.metadata.buckets,
         lastBucketId: () => lastBucketId(each),
+        classRegion: { metadata, erasureCode: config.erasureCode, by: operatorName() },
         by: { actor: operatorName(), action: 'anvil admin apply' },
       })
       if (!dryRun && changes.length > 0) await notifyNode(config.stateDir)

@@ -5,10 +5,14 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import {
   deleteBucketPolicy,
   listBuckets,
+  requireBucketInRegion,
+  setBucketClass,
   setBucketQuota,
   setDefaultEncryption,
   setPublicAccess,
 } from '../../admin/buckets.ts'
+import { earlierNodesText, requireDefinedClass } from '../../admin/classes.ts'
+import { STANDARD } from '../../../shared/s3/storage-classes.ts'
 import { addImportCommands } from './other-stores/bucket-import.ts'
 import { addReplicationCommands } from './other-stores/bucket-replication.ts'
 import { withDirectory } from './databases.ts'
@@ -92,8 +96,34 @@ export function addBucketCommands(admin: Command): void {
     await withDirectory((client) => setBucketQuota(client, name, options.none === true ? null : quota))
     printLine(`bucket ${name} may hold ${quotaText(quota)}`)
   })
+  bucket
+    .command('set-storage-class')
+    .description('give new objects a storage class if the request names none')
+    .requiredOption('--bucket <name>')
+    .requiredOption('--class <class>', 'STANDARD, or a class that `anvil admin class list` shows')
+    .action(setStorageClass)
   addImportCommands(bucket)
   addReplicationCommands(bucket)
+}
+
+async function setStorageClass({
+  bucket: name,
+  class: storageClass,
+}: {
+  bucket: string
+  class: string
+}): Promise<void> {
+  await withDirectory(async (client, _, databases) => {
+    await requireBucketInRegion(client, name, databases.config.region)
+    if (storageClass !== STANDARD)
+      await withRegion(databases, async (metadata) => {
+        await requireDefinedClass(metadata, storageClass)
+        const earlier = await earlierNodesText(metadata)
+        if (earlier !== '') throw new AdminError(earlier)
+      })
+    await setBucketClass(client, name, storageClass)
+  })
+  printLine(`new objects in bucket ${name} get the class ${storageClass}, unless the request names another`)
 }
 
 function requireEither(yes: string, saidYes: boolean | undefined, no: string, saidNo: boolean | undefined): boolean {

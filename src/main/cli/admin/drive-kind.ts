@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import { Argument, type Command } from 'commander'
 import { type DriveId, isId128 } from '../../../shared/ids.ts'
-import { DRIVE_KINDS, type DriveKind } from '../../../shared/storage-classes.ts'
+import { DRIVE_KINDS, type DriveKind } from '../../../shared/s3/storage-classes.ts'
 import { setDriveKind } from '../../admin/drive-kinds.ts'
 import { knownDriveAt } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'

@@ -6,6 +6,7 @@ import type { Database__Output } from '../../grpc/generated/anvil/v1/Database.ts
 import type { Rebalancing__Output } from '../../grpc/generated/anvil/v1/Rebalancing.ts'
 import type { Repair__Output } from '../../grpc/generated/anvil/v1/Repair.ts'
 import { formatAge, formatBytes, formatCount } from '../../../shared/amounts.ts'
+import { betterCodeText, classText, kindSpace, kindText } from '../../../shared/text/class-space.ts'
 import { isLastKnown } from '../../../shared/text/last-known.ts'
 import { tableLines } from '../output.ts'
 import { healthLines, labelled } from './health-lines.ts'
@@ -40,6 +41,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
       .map((drive) => ({
         drive: driveName(node, drive),
         state: drive.state,
+        kind: drive.kind || '-',
         size: formatBytes(drive.totalBytes),
         free: drive.freeBytes < 0 ? '-' : formatBytes(drive.freeBytes),
       })),
@@ -53,7 +55,7 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     '',
     ...tableLines(nodes, ['node', 'state', 'since', 'zone', 'version', 'drives', 'used', 'address']),
     '',
-    ...tableLines(drives, ['drive', 'state', 'size', 'free']),
+    ...tableLines(drives, ['drive', 'state', 'size', 'free', 'kind']),
     ...drainLines(status),
     '',
     `redundancy  new objects ${redundancy?.code || 'none: writes are refused'}; ${riskText(status)}`,
@@ -63,11 +65,23 @@ export function clusterTable(status: ClusterStatus__Output, nowMs: number): stri
     ...(redundancy?.repairWaitsFor && redundancy.repairWaitsFor !== status.repair?.waitsFor
       ? [`            the repair waits for ${redundancy.repairWaitsFor}`]
       : []),
+    ...(redundancy?.betterCode ? [`            ${betterCodeText(redundancy.betterCode)}`] : []),
     ...labelled('space', spaceLines(status.space, nowMs)),
+    ...labelled('kinds', kindLines(status)),
+    ...labelled(
+      'classes',
+      (status.space?.classes ?? []).map((one) => `${one.name}: ${classText(one)}`),
+    ),
     ...labelled('network', packetLines(status)),
     `databases   global ${database(metadata?.global)}, regional ${database(metadata?.regional)}`,
     ...protectionLines(metadata).map((line) => `            ${stale}${line}`),
   ]
+}
+
+/** With one kind of drive, the lines about space say it all. */
+function kindLines({ nodes }: ClusterStatus__Output): string[] {
+  const kinds = kindSpace(nodes)
+  return kinds.length < 2 ? [] : kinds.map((one) => `${one.kind}: ${kindText(one)}`)
 }
 
 /** A node of an earlier version sends no health checks. */

@@ -4,7 +4,7 @@
  */
 import { readFile, realpath, stat } from 'node:fs/promises'
 import { basename } from 'node:path'
-import type { DriveKind } from '../../../shared/storage-classes.ts'
+import type { DriveKind } from '../../../shared/s3/storage-classes.ts'
 
 /** Returns `hdd` if the kernel does not say, as for network file systems and ZFS. @param root is `/`, except in tests */
 export async function detectKind(path: string, root = ''): Promise<DriveKind> {

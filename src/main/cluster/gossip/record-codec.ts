@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { MAX_GOSSIP_RECORD_BYTES } from '../../../shared/limits.ts'
 import type { DriveId, NodeId } from '../../../shared/ids.ts'
-import { DRIVE_KINDS } from '../../../shared/storage-classes.ts'
+import { DRIVE_KINDS } from '../../../shared/s3/storage-classes.ts'
 import type { MemberDrive, MemberRecord } from '../membership/contract.ts'
 import type { SignedRecord, SwimOptions } from './contract.ts'
 import { Reader, WireError, Writer } from './wire.ts'

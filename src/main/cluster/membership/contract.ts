@@ -3,7 +3,7 @@
  * ask for shards, and where new shards may go. The database decides which data exists.
  */
 import type { DriveId, NodeId, PgId } from '../../../shared/ids.ts'
-import type { DriveKind } from '../../../shared/storage-classes.ts'
+import type { DriveKind } from '../../../shared/s3/storage-classes.ts'
 import type { RefusalKind } from '../transport/contract.ts'
 
 /**

@@ -20,6 +20,7 @@ import { publicAccessBlock } from './public-access-block.ts'
 import { quota } from './quota.ts'
 import { replication } from './replication.ts'
 import { requestPayment } from './request-payment.ts'
+import { storageClass } from './storage-class.ts'
 import { tagging } from './tagging.ts'
 import { versioning } from './versioning.ts'
 import { website } from './website.ts'
@@ -40,6 +41,7 @@ const KINDS = {
   quota,
   replication,
   requestPayment,
+  storageClass,
   tagging,
   versioning,
   website,

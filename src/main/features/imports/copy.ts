@@ -240,7 +240,7 @@ async function write(
   const isWhole = checksum?.type === 'FULL_OBJECT'
   const writer = await openBody(
     options,
-    { bucketId: bucket.id, dataKey, encryption: encryption.kind },
+    { bucketId: bucket.id, dataKey, encryption: encryption.kind, storageClass: object.storageClass },
     {
       contentLength: object.size,
       awsChunked: null,

@@ -1,8 +1,7 @@
 /** PutBucketLifecycleConfiguration, GetBucketLifecycleConfiguration, DeleteBucketLifecycle. */
 import { randomUUID } from 'node:crypto'
-import { parseIsoDate } from '../../../shared/dates.ts'
 import { MAX_KEPT_VERSIONS, MAX_KEY_BYTES, MAX_LIFECYCLE_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
-import { DAY_MS, type LifecycleFilter, type LifecycleRule } from '../../../shared/s3/lifecycle.ts'
+import { transitionsOf, type LifecycleFilter, type LifecycleRule } from '../../../shared/s3/lifecycle.ts'
 import { mapInSlices } from '../../../shared/time-slices.ts'
 import { isoSeconds } from '../../s3/dates.ts'
 import { invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../../s3/errors.ts'
@@ -12,11 +11,12 @@ import { parseTagSet } from '../../gateway/request/tags.ts'
 import { child, childText, type XmlElement } from '../../s3/xml/reader.ts'
 import { element, parent, s3Document } from '../../s3/xml/writer.ts'
 import type { Operation } from '../../gateway/operations/operation.ts'
+import { midnightOf, positive, wholeNumber } from './numbers.ts'
+import { checkOrder, parseTransitions, requireDefinedClasses, transitionsXml } from './transition-rules.ts'
 
 /**
- * On AWS, this header sets the minimum size of objects that lifecycle rules move to another storage class. Anvil never
- * moves objects between storage classes. It still returns the header, because Terraform waits until it reads back the
- * value that it has set.
+ * This header says which small objects stay in their storage class. Anvil has only AWS's default. Terraform waits until
+ * it reads back the value that it has set.
  */
 const TRANSITION_HEADER = 'x-amz-transition-default-minimum-object-size'
 const TRANSITION_DEFAULT = 'all_storage_classes_128K'
@@ -24,7 +24,7 @@ const TRANSITION_DEFAULT = 'all_storage_classes_128K'
 export const putBucketLifecycle: Operation = {
   name: 'PutBucketLifecycleConfiguration',
   access: 's3:PutLifecycleRules',
-  partly: 'without transitions to other storage classes',
+  partly: 'transitions only to the storage classes that an operator has defined',
   async plan(call) {
     const { bucket } = call
     if ((call.headers.get(TRANSITION_HEADER) ?? TRANSITION_DEFAULT) !== TRANSITION_DEFAULT)
@@ -42,6 +42,11 @@ export const putBucketLifecycle: Operation = {
       does: {},
       also,
       async run() {
+        if (rules.some((rule) => transitionsOf(rule).length > 0))
+          requireDefinedClasses(
+            rules,
+            (await call.store.definedClasses()).map(({ name }) => name),
+          )
         await call.directory.configureBucket(bucket.id, 'lifecycle', JSON.stringify(rules))
         return emptyAnswer(200, [[TRANSITION_HEADER, TRANSITION_DEFAULT]])
       },
@@ -97,8 +102,6 @@ function parseRule(rule: XmlElement): LifecycleRule {
   const filterElement = child(rule, 'Filter')
   if (status !== 'Enabled' && status !== 'Disabled') throw malformedXml('Rule/Status must be Enabled or Disabled')
   if ((prefix === undefined) === (filterElement === undefined)) throw malformedXml('Rule needs one Filter or Prefix')
-  for (const name of ['Transition', 'NoncurrentVersionTransition'])
-    if (rule.children.some((one) => one.name === name)) throw notImplemented(name)
 
   const id = childText(rule, 'ID') || randomUUID()
   if (id.length > MAX_RULE_ID_CHARS)
@@ -112,7 +115,8 @@ function parseRule(rule: XmlElement): LifecycleRule {
     child(rule, 'NoncurrentVersionExpiration'),
     child(rule, 'AbortIncompleteMultipartUpload'),
   ]
-  if (expiration === undefined && noncurrent === undefined && uploads === undefined)
+  const transitions = parseTransitions(rule)
+  if ((expiration ?? noncurrent ?? uploads) === undefined && Object.keys(transitions).length === 0)
     throw invalidRequest('At least one action needs to be specified in a rule')
   const parsed: LifecycleRule = {
     id,
@@ -122,7 +126,9 @@ function parseRule(rule: XmlElement): LifecycleRule {
     ...(expiration !== undefined && { expiration: parseExpiration(expiration) }),
     ...(noncurrent !== undefined && { noncurrent: parseNoncurrent(noncurrent) }),
     ...(uploads !== undefined && { abortUploadsAfterDays: positive(uploads, 'DaysAfterInitiation') }),
+    ...transitions,
   }
+  checkOrder(parsed)
   if (filter.tags !== undefined && parsed.expiration?.deleteMarkers !== undefined)
     throw invalidRequest('ExpiredObjectDeleteMarker cannot be specified with Tags.')
   if (filter.tags !== undefined && uploads !== undefined)
@@ -157,12 +163,7 @@ function parseExpiration(expiration: XmlElement): NonNullable<LifecycleRule['exp
   const [date, deleteMarkers] = [childText(expiration, 'Date'), childText(expiration, 'ExpiredObjectDeleteMarker')]
   if (expiration.children.length !== 1)
     throw malformedXml('Expiration needs one of Days, Date and ExpiredObjectDeleteMarker')
-  if (date !== undefined) {
-    const dateMs = parseIsoDate(date)
-    if (dateMs === null) throw malformedXml('Date must be like 2030-01-01T00:00:00Z')
-    if (dateMs % DAY_MS !== 0) throw invalidArgument("'Date' must be at midnight GMT", 'Date', date)
-    return { dateMs }
-  }
+  if (date !== undefined) return { dateMs: midnightOf(date) }
   if (deleteMarkers === undefined) return { days: positive(expiration, 'Days') }
   if (deleteMarkers !== 'true' && deleteMarkers !== 'false') throw malformedXml()
   return { deleteMarkers: deleteMarkers === 'true' }
@@ -174,32 +175,6 @@ function parseNoncurrent(noncurrent: XmlElement): NonNullable<LifecycleRule['non
   return { days, keep: positive(noncurrent, 'NewerNoncurrentVersions', MAX_KEPT_VERSIONS) }
 }
 
-/**
- * Reads the child element `name` as a whole number from 1 to `most`.
- * @throws S3Error MalformedXML, InvalidArgument
- */
-function positive(within: XmlElement, name: string, most = Infinity): number {
-  const number = wholeNumber(within, name)
-  if (number === undefined) throw malformedXml(`${within.name} needs ${name}`)
-  if (number === 0 || number > most) {
-    const limit = most === Infinity ? '' : ` of at most ${most}`
-    throw invalidArgument(
-      `'${name}' for ${within.name} action must be a positive integer${limit}`,
-      name,
-      String(number),
-    )
-  }
-  return number
-}
-
-function wholeNumber(within: XmlElement, name: string): number | undefined {
-  const text = childText(within, name)
-  if (text === undefined) return undefined
-  if (/^-\d+$/.test(text)) throw invalidArgument(`'${name}' must not be negative`, name, text)
-  if (!/^\d{1,15}$/.test(text)) throw malformedXml(`${name} must be a whole number`)
-  return Number(text)
-}
-
 function ruleXml({
   id,
   enabled,
@@ -208,12 +183,14 @@ function ruleXml({
   expiration,
   noncurrent,
   abortUploadsAfterDays,
+  ...transitions
 }: LifecycleRule): string {
   return parent(
     'Rule',
     element('ID', id) +
       (withoutFilter === true ? element('Prefix', filter.prefix) : parent('Filter', filterXml(filter))) +
       element('Status', enabled ? 'Enabled' : 'Disabled') +
+      transitionsXml(transitions) +
       (expiration === undefined
         ? ''
         : parent(

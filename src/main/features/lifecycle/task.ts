@@ -1,14 +1,11 @@
 /**
- * Deletes the objects, versions and uploads that have expired under the lifecycle rules of their bucket. A "pass" is
- * one scan of a bucket. It runs once a day, and after each change of the rules. Each round of the task handles one page
- * and saves the position, so any node can continue the pass.
+ * Deletes the objects, versions and uploads that have expired under the lifecycle rules of their bucket.
  * A deletion is committed like a client's DELETE, but only if the row has not changed since the scan read it.
  */
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import { daysAgoMs, matchesFilter, type LifecycleRule } from '../../../shared/s3/lifecycle.ts'
-import type { Logger } from '../../../shared/logger.ts'
-import type { Bucket, Directory } from '../../directory/contract.ts'
+import type { Bucket } from '../../directory/contract.ts'
 import type {
   ExpiringObject,
   ExpiringVersion,
@@ -18,13 +15,9 @@ import type {
   Page,
 } from '../../metadata/contract.ts'
 import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
-import { remembered } from '../../tasks/remembered.ts'
 import { type ReplicationMetadata, withoutUnreplicated } from '../replication/unreplicated.ts'
-import { TenantTurns } from '../../tasks/tenant-turns.ts'
+import { bucketPasses, type PageWork, type PassOptions } from './passes.ts'
 
-const IDLE_MS = 60_000
-/** How long the list of buckets with lifecycle rules is cached. New rules are noticed after this time. */
-const RULES_KNOWN_MS = 5000
 /**
  * After each page, the task pauses for REST times the time that the page took. This leaves most of the time to client
  * requests.
@@ -36,88 +29,27 @@ const PAGE_ROWS = 10_000
  * same queue to be committed.
  */
 const DELETED_TOGETHER = 250
-const START: LifecyclePlace = { table: 'objects', key: '' }
 
-export interface LifecycleOptions {
+export interface LifecycleOptions extends PassOptions {
   metadata: MetadataPart<{
     lifecycle: 'passes' | 'notePass' | 'objects' | 'versions' | 'uploads'
     objects: 'expire'
     uploads: 'abort'
   }> &
     ReplicationMetadata
-  directory: Pick<Directory, 'configuredBuckets' | 'bucketWithId'>
-  region: string
-  logger: Pick<Logger, 'warn'>
-  dayMs: number
   /** The rows per database query. @default PAGE_ROWS */
   pageRows?: number
 }
 
-export function lifecycle({
-  metadata,
-  directory,
-  region,
-  dayMs,
-  logger,
-  pageRows = PAGE_ROWS,
-}: LifecycleOptions): BackgroundTask {
-  const configured = remembered(RULES_KNOWN_MS, () => directory.configuredBuckets(region, 'lifecycle'))
-  const idleMs = Math.min(IDLE_MS, dayMs / 2)
-  const turns = new TenantTurns()
-
-  return {
-    name: 'lifecycle rules',
-    idleMs,
-    rest: REST,
-    async round(progress, signal) {
-      const buckets = await configured()
-      const { nowMs, passes } = await metadata.lifecycle.passes(buckets.map(({ id }) => id))
-      const next = turns.next(
-        buckets.flatMap((bucket) => {
-          const pass = `${Math.floor(nowMs / dayMs)} ${bucket.changedMs}`
-          const last = passes.get(bucket.id)
-          // If the bucket has an unfinished scan, continue that scan first, even if it began on an earlier day.
-          if (last !== undefined && last.place !== null) return [{ ...bucket, pass: last.name, place: last.place }]
-          return last?.name === pass ? [] : [{ ...bucket, pass, place: START }]
-        }),
-      )
-      if (next === undefined) return false
-      progress.now = `${next.name}: ${next.place.table} from ${JSON.stringify(next.place.key)}`
-      try {
-        await turns.run(next, async () => {
-          const bucket = await directory.bucketWithId(next.id)
-          // Skip a bucket while it imports from another store. The import would not know that a lifecycle rule has
-          // deleted an object, and would copy the object again.
-          if (bucket === null || bucket.configuration.import !== undefined)
-            return turns.rest(next, Math.min(idleMs, RULES_KNOWN_MS))
-          const place = await page(bucket, next.place, nowMs, progress, signal)
-          if (!signal.aborted) await metadata.lifecycle.notePass(bucket.id, { name: next.pass, place })
-        })
-      } catch (error) {
-        if (signal.aborted) throw error
-        turns.rest(next, idleMs)
-        count(progress, 'failed')
-        const why = error instanceof Error ? error.message : String(error)
-        logger.warn(
-          { err: error, bucket: next.name, tenantId: next.tenantId },
-          `lifecycle rules failed, trying again later: ${why}`,
-        )
-      }
-      return true
-    },
-  }
+export function lifecycle(options: LifecycleOptions): BackgroundTask {
+  const { metadata, dayMs, pageRows = PAGE_ROWS } = options
+  return { ...bucketPasses(options, { name: 'lifecycle rules', kind: 'expiry', page }), rest: REST }
 
   /**
    * Applies the lifecycle rules to one page of rows. Returns the position of the next page, or null if the bucket is
    * finished.
    */
-  async function page(
-    bucket: Bucket,
-    place: LifecyclePlace,
-    nowMs: number,
-    progress: Progress,
-    signal: AbortSignal,
-  ): Promise<LifecyclePlace | null> {
+  async function page({ bucket, place, nowMs, progress, signal }: PageWork): Promise<LifecyclePlace | null> {
     const { id, configuration } = bucket
     const rules = (configuration.lifecycle ?? []).filter(({ enabled }) => enabled)
     const ago = (days: number): number => daysAgoMs(days, nowMs, dayMs)

@@ -22,7 +22,7 @@ export interface NewObject {
 export function parseNewObject(call: Call, tags: Tags): NewObject {
   const { headers } = call
   const lock = parseVersionLock(headers, call.now())
-  const attributes = parseAttributes(headers)
+  const attributes = parseAttributes(headers, call.bucket.configuration.storageClass)
   const { acl, setting } = aclToWrite(call)
   const encryption = parseEncryption(call.head)
   const { retention, legalHold } = lockSettings(headers, lock)

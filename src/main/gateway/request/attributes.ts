@@ -2,6 +2,7 @@
 import type { StoredHeaders } from '../../metadata/contract.ts'
 import type { ObjectAttributes } from '../../objects/contract.ts'
 import { MAX_USER_METADATA_BYTES } from '../../../shared/limits.ts'
+import { STANDARD, STORAGE_CLASSES } from '../../../shared/s3/storage-classes.ts'
 import { S3Error } from '../../s3/errors.ts'
 import type { RequestHeaders } from '../http/headers.ts'
 import { META_PREFIX } from '../../s3/object-headers.ts'
@@ -18,28 +19,15 @@ const storedHeaderNames = [
 ] as const
 
 /**
- * The storage classes that Anvil accepts: those whose objects can be read at once. The archive classes (GLACIER,
- * DEEP_ARCHIVE) need RestoreObject, which Anvil lacks. The remaining classes belong to other AWS products.
- */
-const storageClasses = new Set([
-  'STANDARD',
-  'REDUCED_REDUNDANCY',
-  'STANDARD_IA',
-  'ONEZONE_IA',
-  'INTELLIGENT_TIERING',
-  'GLACIER_IR',
-])
-
-/**
  * Parses the metadata to store with a new object.
  *
  * @throws S3Error MetadataTooLarge, InvalidStorageClass, InvalidRedirectLocation
  */
-export function parseAttributes(headers: RequestHeaders): ObjectAttributes {
+export function parseAttributes(headers: RequestHeaders, defaultClass = STANDARD): ObjectAttributes {
   return {
     headers: parseStoredHeaders(headers),
     userMetadata: parseUserMetadata(headers),
-    storageClass: parseStorageClass(headers) ?? 'STANDARD',
+    storageClass: parseStorageClass(headers) ?? defaultClass,
   }
 }
 
@@ -100,7 +88,7 @@ function parseUserMetadata(headers: RequestHeaders): Record<string, string> {
 export function parseStorageClass(headers: RequestHeaders): string | null {
   const text = headers.get('x-amz-storage-class')
   if (text === undefined) return null
-  if (!storageClasses.has(text)) {
+  if (!STORAGE_CLASSES.includes(text)) {
     throw new S3Error('InvalidStorageClass', 400, 'The storage class you specified is not valid', {
       elements: [['StorageClassRequested', text]],
     })

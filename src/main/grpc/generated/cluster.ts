@@ -1,6 +1,7 @@
 import type * as grpc from '@grpc/grpc-js';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
 
+import type { ClassSpace as _anvil_v1_ClassSpace, ClassSpace__Output as _anvil_v1_ClassSpace__Output } from './anvil/v1/ClassSpace.ts';
 import type { ClusterServiceClient as _anvil_v1_ClusterServiceClient, ClusterServiceDefinition as _anvil_v1_ClusterServiceDefinition } from './anvil/v1/ClusterService.ts';
 import type { ClusterStatus as _anvil_v1_ClusterStatus, ClusterStatus__Output as _anvil_v1_ClusterStatus__Output } from './anvil/v1/ClusterStatus.ts';
 import type { Database as _anvil_v1_Database, Database__Output as _anvil_v1_Database__Output } from './anvil/v1/Database.ts';
@@ -39,6 +40,7 @@ type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> 
 export interface ProtoGrpcType {
   anvil: {
     v1: {
+      ClassSpace: MessageTypeDefinition<_anvil_v1_ClassSpace, _anvil_v1_ClassSpace__Output>
       /**
        * The state of the cluster of one region. Administrators only.
        */

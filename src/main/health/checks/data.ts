@@ -30,7 +30,7 @@ export function dataFindings(facts: HealthFacts): Finding[] {
 }
 
 /** Whether only hosts in maintenance are missing. */
-function isPlanned({ nodes, figure }: HealthFacts): boolean {
+export function isPlanned({ nodes, figure }: HealthFacts): boolean {
   const planned = new Set(nodes.filter(isInMaintenance).map(({ nodeId }) => nodeId))
   const missed = figure.absent.filter(isInUse)
   return planned.size > 0 && figure.lostDrives.length === 0 && missed.every(({ nodeId }) => planned.has(nodeId))

@@ -1,6 +1,8 @@
 /** The checks of drives that any node can make. Their own nodes report the rest (own.ts). */
 import { formatBytes } from '../../../shared/amounts.ts'
 import { byFileSystem, fileSystemWarnings } from '../../../shared/file-systems.ts'
+import { DRIVE_KINDS, type DriveKind } from '../../../shared/s3/storage-classes.ts'
+import type { ReachableDrive } from '../../cluster/cluster-drives.ts'
 import type { Finding, HealthFacts } from '../facts.ts'
 
 /** Drives stop taking shards when 5 to 10 % are left. */
@@ -22,15 +24,22 @@ export function driveFindings(facts: HealthFacts): Finding[] {
       text,
     })),
   )
-  const disks = [...byNode.values()]
-    .flatMap((its) => byFileSystem(its.filter(({ drain }) => drain === null)))
-    .map(([first]) => reachable.get(first!.driveId)!)
+  const disksOf = (kind?: DriveKind): ReachableDrive[] =>
+    [...byNode.values()]
+      .flatMap((its) =>
+        byFileSystem(its.filter((one) => one.drain === null && (kind === undefined || one.kind === kind))),
+      )
+      .map(([first]) => reachable.get(first!.driveId)!)
+  const low =
+    facts.usesKinds === true
+      ? DRIVE_KINDS.flatMap((kind) => lowSpace(disksOf(kind), ` on ${kind}`))
+      : lowSpace(disksOf(), '')
   const slow = facts.slowDrives.map(({ driveId, ms, usualMs }): Finding => ({
     check: 'drive-slow',
     subject: driveId,
     text: `drive ${driveId} takes ${Math.round(ms)} ms for an access, and the others ${usualMs.toFixed(1)} ms`,
   }))
-  return [...unreported(facts), ...slow, ...shared, ...lowSpace(disks)]
+  return [...unreported(facts), ...slow, ...shared, ...low]
 }
 
 /** Finds the drives that a running node does not use, and does not report: its version is older, or its settings lack them. */
@@ -51,9 +60,9 @@ function unreported({ drives, reachable, answers, own, reports }: HealthFacts): 
   })
 }
 
-function lowSpace(disks: readonly { totalBytes: number; freeBytes: number }[]): Finding[] {
+function lowSpace(disks: readonly { totalBytes: number; freeBytes: number }[], where: string): Finding[] {
   const total = disks.reduce((sum, { totalBytes }) => sum + totalBytes, 0)
   const free = disks.reduce((sum, { freeBytes }) => sum + freeBytes, 0)
   if (free >= total * LOW_SPACE_FRACTION) return []
-  return [{ check: 'space-low', text: `${formatBytes(free)} of ${formatBytes(total)} are free` }]
+  return [{ check: 'space-low', text: `${formatBytes(free)} of ${formatBytes(total)} are free${where}` }]
 }

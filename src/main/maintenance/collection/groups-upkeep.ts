@@ -91,7 +91,7 @@ async function seal(options: UpkeepOptions, expected: ExpectedDrives, progress: 
   const { metadata, groups, changed, journal } = options
   let given = 0
   const look = await readDriveStates(options)
-  const [unwanted, slots] = [unwantedGroups(options, expected, look), groups.slots]
+  const [unwanted, slots] = [unwantedGroups(options, expected, look), groups.slots.plain.slots]
   const fullBytes = fullGroupBytes(look.known.filter(({ driveId }) => !isDead(driveId, look)))
   // Seal each open group that is full, or that no node wants to write to any more (see `unwantedGroups`).
   for (const group of await metadata.groups.list({ states: ['open'] })) {
@@ -121,7 +121,7 @@ function unwantedGroups(
   const { slots } = groups
   const { needRoom, isNearlyFull } = groups.space
   // If no drive takes new shards, keep all groups open, because no better group could replace them.
-  if (slots === null) return () => Promise.resolve(false)
+  if (slots.plain.plan === null) return () => Promise.resolve(false)
   const ifWhole = groups.slotsWith(expected.of(look))
   const slices = new TimeSlices()
   // Each node stores in the database which groups it wants to write to. Read these lists only when needed, for a group
@@ -142,7 +142,7 @@ function unwantedGroups(
     const mayWant = !group.fullCopies || groups.usesFullCopies
     if (mayWant && slots.wants(group)) return false
     if (group.members.some((driveId) => look.gone.has(driveId) || look.lost.has(driveId))) return true
-    if (mayWant && ifWhole?.wants(group)) return false
+    if (mayWant && ifWhole.wants(group)) return false
     const digest = groupDigest(group)
     // Keep the group if a node lists it as wanted. Also keep it if a node's list is older than the group, because that
     // list could not include the group yet.

@@ -18,7 +18,7 @@ import type { BlobRow, MissingShard, ObjectMetadata } from '../../metadata/contr
 import type { GroupLease, PlacementGroups } from '../../placement/groups.ts'
 import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import type { Pace } from '../../tasks/pace.ts'
-import { storedBytes } from '../repair/repair.ts'
+import { storedBytes } from '../../placement/reencode-blob.ts'
 
 export interface BucketMoveOptions {
   native: Pick<Native, 'reencodeBlob'>
@@ -368,7 +368,7 @@ class BucketMove {
     const { native, pace } = this.#options
     for (let now: BlobRow | null = row, attempt = 1; ; attempt++) {
       await this.#note(() => `copying objects: ${formatBytes(this.#bytes)} so far`)
-      const { group, release } = await this.#takeNewGroup(row.blobId)
+      const { group, release } = await this.#takeNewGroup(now)
       try {
         const givesWay = await pace.take((now.size * (group.k + group.m)) / group.k)
         await this.#source.groups.ensure(now.pgId)
@@ -402,10 +402,11 @@ class BucketMove {
    * may have held the same blob before. A garbage collector could still be removing that copy, and would remove the new
    * shards with it, because they have the same names.
    */
-  async #takeNewGroup(blobId: BlobId): Promise<GroupLease> {
+  async #takeNewGroup({ blobId, pgId }: BlobRow): Promise<GroupLease> {
+    const { storageClass } = await this.#source.groups.ensure(pgId)
     const { groups } = this.#target
     for (;;) {
-      const lease = await groups.take(blobId)
+      const lease = await groups.take(blobId, storageClass)
       if (!this.#olderGroups.has(lease.group.id)) return lease
       lease.release()
       await groups.retire(lease.group.id)

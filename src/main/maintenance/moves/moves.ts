@@ -6,8 +6,8 @@
  * 2. List the group's blobs, and copy or rebuild the shard of each blob on the new drive.
  * 3. Replace the member in the group's row by compare-and-set. orphans.ts later removes the old drive's shards.
  *
- * Moves off dead drives come first, then moves for drains, then moves for rebalancing. The last two kinds are "planned"
- * moves. They stop within seconds when another drive dies, and later continue with the shards that the new drive still
+ * Moves off dead drives come first, then moves for drains, to the kind of a storage class, and for rebalancing. All but
+ * the first are "planned" moves. They stop within seconds when another drive dies, and later continue with the shards that the new drive still
  * lacks.
  *
  * A recorded move is cancelled if the old member comes back, if the drain or rebalancing is cancelled, or if the new
@@ -21,14 +21,16 @@ import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { nativeErrorKind, type Native } from '../../../shared/native.ts'
 import type { BlobRow, DatabaseIdentity, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
+import { isStray } from '../../placement/class-aim.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
+import { storedBytes } from '../../placement/reencode-blob.ts'
 import { isDead, membersToSpare, remedyFor } from '../../placement/remedy.ts'
 import { count, pauseAmong, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import type { ClusterView } from '../../tasks/cluster-view.ts'
 import { DriveSituations, type Situation } from '../repair/drive-situation.ts'
 import { EmptyClosedGroups } from '../collection/empty-groups.ts'
 import { LostData } from '../repair/lost-data.ts'
-import { moveLease, storedBytes } from '../repair/repair.ts'
+import { moveLease } from '../repair/repair.ts'
 import type { Pace } from '../../tasks/pace.ts'
 import { balanceWaits } from './rebalancing.ts'
 import { Room } from './room.ts'
@@ -47,7 +49,7 @@ export interface MoveOptions {
     repairs: 'report' | 'list'
     dataMoves: 'rebalancing' | 'noteMoved'
   }>
-  groups: Pick<PlacementGroups, 'reload' | 'code' | 'codeOf' | 'winners'>
+  groups: Pick<PlacementGroups, 'reload' | 'slots' | 'slotsWith'>
   cluster: ClusterView
   logger: Logger
   /** How long a node must have been gone before its data is rebuilt elsewhere. The delay lets a node reboot. */
@@ -103,15 +105,15 @@ export function shardMoves(options: MoveOptions): BackgroundTask {
       const situation = await situations.now()
       const round: Round = { options, situations, emptied, lostData, database, situation, progress }
       await withdrawNeedlessMoves(options, situation, emptied, progress)
-      const { gone, lost, drained } = situation
-      if (gone.size === 0 && lost.size === 0 && drained.size === 0) emptied.clear()
+      const { gone, lost, drained, classes } = situation
+      if (gone.size === 0 && lost.size === 0 && drained.size === 0 && classes === undefined) emptied.clear()
       else {
         const closed = await metadata.groups.ofPartition(ownPartition(cluster), {
           states: ['closed'],
           ...(drained.size > 0 ? { sizes: true } : {}),
         })
         if (await replaceDead(round, closed, signal)) return true
-        if (await untilLoss(round, signal, (running) => emptyDrained(round, closed, running))) return true
+        if (await untilLoss(round, signal, (running) => movePlanned(round, closed, running))) return true
       }
       return untilLoss(round, signal, (running) => rebalance(round, running))
     },
@@ -214,21 +216,27 @@ async function replaceDead(round: Round, closed: readonly PlacementGroup[], sign
   return moved
 }
 
-/** Moves shards off drained drives. Returns whether it has moved any. */
-async function emptyDrained(round: Round, closed: readonly PlacementGroup[], signal: AbortSignal): Promise<boolean> {
+/** Moves shards off drained drives, and then to the kind of drive of their class. Returns whether it has moved any. */
+async function movePlanned(round: Round, closed: readonly PlacementGroup[], signal: AbortSignal): Promise<boolean> {
   const { options, emptied, situation } = round
   const endMs = monotonicMs() + planTtlMs(options)
   let moved = false
-  for (const group of await filterInSlices(closed, ({ members }) =>
-    members.some((driveId) => situation.drained.has(driveId)),
-  )) {
+  const isDrained = ({ members }: PlacementGroup): boolean => members.some((driveId) => situation.drained.has(driveId))
+  const waiting = await filterInSlices(closed, (group) =>
+    group.members.some((_, at) => mustLeave(group, at, situation)),
+  )
+  for (const group of waiting.sort((a, b) => Number(isDrained(b)) - Number(isDrained(a)))) {
     if (signal.aborted || monotonicMs() > endMs) return moved
     const move = planMove(options, group, situation)
     if (move?.planned !== true || (await emptied.has(group.id))) continue
-    moved = (await tryMove(round, move, `its drive ${move.from} is drained`, signal)) || moved
+    const why = `its drive ${move.from} is ${isDrained(group) ? 'drained' : `not of the kind of ${group.storageClass}`}`
+    moved = (await tryMove(round, move, why, signal)) || moved
   }
   return moved
 }
+
+const mustLeave = (group: PlacementGroup, index: number, situation: Situation): boolean =>
+  situation.drained.has(group.members[index]!) || isStray(group, index, situation)
 
 /** Carries out the moves that rebalancing.ts has recorded in the rows of groups. Returns whether any has finished. */
 async function rebalance(round: Round, signal: AbortSignal): Promise<boolean> {
@@ -279,13 +287,14 @@ async function withdrawNeedlessMoves(
   )
   const rebalances = (await metadata.dataMoves.rebalancing()) !== null
   const placeable = new Set(cluster.placeable().map(({ driveId }) => driveId))
-  for (const { id, generation, members, incoming } of begun) {
+  for (const group of begun) {
+    const { id, generation, members, incoming } = group
     const { index, drive } = incoming!
     // While a rebalancing runs, do not cancel its moves, even for an empty group. The byte count in a group's row can
     // be above 0 although no blob is left. So the rebalancing would plan the same move again.
     if (rebalances && placeable.has(drive)) continue
-    const needless =
-      there.has(members[index]!) || isDead(drive, situation) || situation.drained.has(drive) || (await emptied.has(id))
+    const mayStay = there.has(members[index]!) && !isStray(group, index, situation)
+    const needless = mayStay || isDead(drive, situation) || situation.drained.has(drive) || (await emptied.has(id))
     if (!needless || !(await metadata.groups.giveUpMove(id, generation))) continue
     await groups.reload(id)
     moved(id)
@@ -299,7 +308,7 @@ async function withdrawNeedlessMoves(
 
 /** Returns the next move for a group. Returns null if the group needs no move, or should be re-encoded instead. */
 function planMove(options: MoveOptions, group: PlacementGroup, situation: Situation): Move | null {
-  const { drained, placeable } = situation
+  const { placeable } = situation
   const lacksMember = group.members.some((driveId) => isDead(driveId, situation))
   // The shard of a dead drive may go to any drive that takes shards. The shard of a drained drive is not urgent, so it
   // goes only to a drive that then still has room for new writes.
@@ -319,7 +328,7 @@ function planMove(options: MoveOptions, group: PlacementGroup, situation: Situat
   if (
     incoming !== null &&
     from !== undefined &&
-    (lacksMember ? isDead(from, situation) : drained.has(from)) &&
+    (lacksMember ? isDead(from, situation) : mustLeave(group, incoming.index, situation)) &&
     placeable.some((drive) => drive.driveId === incoming.drive)
   ) {
     return { group, index: incoming.index, from, to: incoming.drive, planned: !lacksMember }

@@ -37,6 +37,7 @@ test('groups that were filled side by side are emptied side by side, also if the
     openedMs: id,
     incoming: null,
     fullCopies: true,
+    storageClass: 'STANDARD',
   }))
   const rowOf = (pgId: PgId, ms: number) =>
     ({ bucketId: 1 as BucketId, blobId: newBlobId(ms), pgId, size: SIZE, references: 1 }) as BlobRow

@@ -117,8 +117,10 @@ export class OldestCopies {
   async #candidates(closed: readonly PlacementGroup[], situation: Situation): Promise<PlacementGroup[]> {
     const { groups, cluster } = this.#options
     const { needRoom, isNearlyFull } = groups.space
-    const usual = needRoom.size === 0 ? null : groups.codeOf(drivesInService(situation))
-    if (usual === null) return []
+    const inService = needRoom.size === 0 ? [] : drivesInService(situation)
+    if (inService.length === 0) return []
+    const classes = new Set(closed.map(({ storageClass }) => storageClass))
+    const usual = new Map([...classes].map((name) => [name, groups.codeOf(inService, name)!]))
     const reachable = new Set(cluster.reachable())
     const own = new Set(closed.map(({ id }) => id))
     this.#emptied = new Set([...this.#emptied].filter((id) => own.has(id)))
@@ -130,7 +132,7 @@ export class OldestCopies {
         !this.#emptied.has(group.id) &&
         (isNearlyFull || group.members.some((driveId) => needRoom.has(driveId))) &&
         group.members.some((driveId) => reachable.has(driveId)) &&
-        mayGiveUpCopies(group, situation, usual),
+        mayGiveUpCopies(group, situation, usual.get(group.storageClass)!),
     )
   }
 

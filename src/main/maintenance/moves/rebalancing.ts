@@ -11,6 +11,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import { balancePlan, type BalanceMove, type BalancePlan } from '../../placement/balance.ts'
+import { hasKinds } from '../../placement/class-aim.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
 import { count, pauseAmong, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import { LostData, type LostDataTables } from '../repair/lost-data.ts'
@@ -74,11 +75,11 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
   let isRunning = false
   let nextPlanMs = -Infinity
   const planFor = async (
-    { placeable, known }: Situation,
+    { placeable, known, classes }: Situation,
     limits: { tolerated?: number; mostMoves: number },
   ): Promise<BalancePlan> => {
     const beganMs = monotonicMs()
-    const plan = await balancePlan(metadata.groups, placeable, known, limits)
+    const plan = await balancePlan(metadata.groups, placeable, known, { ...limits, byKind: hasKinds({ classes }) })
     nextPlanMs = monotonicMs() + (monotonicMs() - beganMs) * REST
     return plan
   }

@@ -10,16 +10,17 @@ import { formatCount } from '../../../shared/amounts.ts'
 import { filterInSlices } from '../../../shared/time-slices.ts'
 import type { BlobId, BucketId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { nativeErrorKind, type Native } from '../../../shared/native.ts'
+import type { Native } from '../../../shared/native.ts'
 import type { BlobRow, DatabaseIdentity, MetadataPart, PlacementGroup } from '../../metadata/contract.ts'
+import { targetOf } from '../../placement/class-aim.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
+import { reencodeBlob } from '../../placement/reencode-blob.ts'
 import { NEARLY_FULL } from '../../placement/reencoding-reserve.ts'
 import { membersToSpare, remedyFor } from '../../placement/remedy.ts'
 import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import type { ClusterView } from '../../tasks/cluster-view.ts'
 import { DriveSituations, type Situation } from '../repair/drive-situation.ts'
 import type { Pace, PacedWork } from '../../tasks/pace.ts'
-import { storedBytes } from '../repair/repair.ts'
 import { OldestCopies } from './oldest-copies.ts'
 import { Room } from './room.ts'
 import { ownPartition } from '../../tasks/partitions.ts'
@@ -135,7 +136,7 @@ class ReencodingTask implements Reencoding {
       const rows = await this.#nextBlobs(group)
       more ||= !pass.done.has(group.id)
       if (rows.length === 0) continue
-      const { k, m } = round.situation.code!
+      const { k, m } = targetOf(group, round.situation).code!
       round.progress.now =
         `group ${group.id} (${group.k}+${group.m}) into ${k}+${m}: ` +
         `this node has ${formatCount(weak.length, 'group')} to re-encode`
@@ -160,7 +161,7 @@ class ReencodingTask implements Reencoding {
     const next = await copies.next(closed, round.situation, batch)
     if (next === null) return false
     const { group, rows } = next
-    const { k, m } = round.situation.code!
+    const { k, m } = targetOf(group, round.situation).code!
     round.progress.now = `full copies of group ${group.id} into ${k}+${m}, because drives are getting full`
     await groups.ensure(group.id)
     const moving = new Batch({ ...round, room: copies.room, from: group, work: 'planned' })
@@ -208,12 +209,12 @@ class ReencodingTask implements Reencoding {
   }
 
   /** Whether the drives have room for the group's first blob. The answer is cached for ROOM_AGAIN_MS. */
-  async #hasRoom({ id }: PlacementGroup): Promise<boolean> {
+  async #hasRoom({ id, storageClass }: PlacementGroup): Promise<boolean> {
     const { metadata, cluster, batch = BATCH } = this.#options
     if (performance.now() - (this.#roomSeenMs.get(id) ?? -Infinity) > ROOM_AGAIN_MS) {
       this.#roomSeenMs.set(id, performance.now())
       const row = (await metadata.blobs.ofGroup(id, null, batch)).find(({ references }) => references > 0)
-      const full = row === undefined ? null : await fullDrive(this.#options, new Room(cluster), row)
+      const full = row === undefined ? null : await fullDrive(this.#options, new Room(cluster), row, storageClass)
       if (full === null) this.noRoom.delete(id)
       else this.noRoom.set(id, full)
     }
@@ -229,8 +230,13 @@ class ReencodingTask implements Reencoding {
 }
 
 /** Checks whether the blob's new shards would fit. Returns a target drive that is too full, or null if all fit. */
-async function fullDrive({ groups }: ReencodingOptions, room: Room, row: BlobRow): Promise<DriveId | null> {
-  const { group, release } = await groups.take(row.blobId)
+async function fullDrive(
+  { groups }: ReencodingOptions,
+  room: Room,
+  row: BlobRow,
+  storageClass: string,
+): Promise<DriveId | null> {
+  const { group, release } = await groups.take(row.blobId, storageClass)
   release()
   return room.take(group.members, row.size / group.k)
 }
@@ -314,43 +320,22 @@ class Batch {
     return !signal.aborted && this.#full === null && !isBack
   }
 
-  async #reencode(row: BlobRow): Promise<boolean> {
-    const {
-      options: { native, metadata, groups, pace },
-      situation,
-      database,
-      room,
+  #reencode(row: BlobRow): Promise<boolean> {
+    const { options, situation, database, room, work, from } = this.#input
+    const { code } = targetOf(from, situation)
+    return reencodeBlob(options, row, {
+      storageClass: from.storageClass,
       work,
-    } = this.#input
-    const { code } = situation
-    const { bucketId, blobId, pgId } = row
-    const bytes = code === null ? 0 : (row.size * (code.k + code.m)) / code.k
-    const givesWay = await pace?.take(bytes, work)
-    const { group, release } = await groups.take(blobId)
-    try {
-      // Skip the blob if it would stay in its group, or if the erasure code for new blobs has changed since the batch
-      // began. A later round decides again.
-      if (group.id === pgId || group.k !== code?.k || group.m !== code.m) return false
-      this.#full ??= room.take(group.members, row.size / group.k)
-      if (this.#full !== null) return false
-      const left = await native.reencodeBlob(storedBytes(row), group.id, givesWay)
-      pace?.wrote(bytes, work)
-      const missing = left.map((index) => ({ blobId, pgId: group.id, index }))
-      if (await metadata.blobs.move(bucketId, blobId, pgId, group.id, missing, database)) return true
-      // The database has refused to move the blob's row to the new group. Orphan collection will remove the new shards.
-      // If the blob still exists in its old group, the cause lies in the new group. Either that group is closed, or the
-      // blob is marked as an orphan in it after an interrupted attempt. So seal the new group: the next attempt then
-      // gets another one.
-      const now = await metadata.blobs.get(bucketId, blobId)
-      if (now !== null && now.references > 0 && now.pgId === pgId) await groups.retire(group.id)
-      return false
-    } catch (error) {
-      // This node may have missed a change of either group.
-      groups.noteWriteError(group.id, error)
-      if (nativeErrorKind(error) === 'Moved') await groups.refresh(pgId)
-      throw error
-    } finally {
-      release()
-    }
+      admits: (group) => {
+        // Skip the blob if the erasure code for new blobs has changed since the batch began. A later round decides again.
+        if (group.k !== code?.k || group.m !== code.m) return false
+        this.#full ??= room.take(group.members, row.size / group.k)
+        return this.#full === null
+      },
+      commit: async (to, missing) =>
+        (await options.metadata.blobs.move(row.bucketId, row.blobId, row.pgId, to, missing, database))
+          ? 'moved'
+          : 'refused',
+    })
   }
 }

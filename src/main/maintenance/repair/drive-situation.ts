@@ -1,13 +1,13 @@
 /** Collects the current state of all drives. `remedyFor` uses it to decide whether to move or re-encode a group. */
 import type { DriveId } from '../../../shared/ids.ts'
+import type { ClassSituation } from '../../placement/class-aim.ts'
 import type { PlacementDrive } from '../../placement/erasure-code.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
-import { leastSurvived, lossesSurvived } from '../../placement/losses-survived.ts'
 import type { DriveSituation } from '../../placement/remedy.ts'
 import { readDriveStates, ExpectedDrives, type AbsenceOptions, type DriveStates } from './absent-drives.ts'
 
 export interface SituationOptions extends AbsenceOptions {
-  groups: Pick<PlacementGroups, 'code' | 'codeOf' | 'winners'>
+  groups: Pick<PlacementGroups, 'slots' | 'slotsWith'>
 }
 
 export interface Situation extends DriveSituation {
@@ -35,7 +35,11 @@ export class DriveSituations {
     const look = await readDriveStates(this.#options)
     const placeable = new Map(cluster.placeable().map((drive) => [drive.driveId, drive]))
     const expected = this.#expected.of(look)
-    const code = groups.code
+    const [now, settled] = [groups.slots, groups.slotsWith(expected)]
+    const classes = now.input.classes.map((definition): [string, ClassSituation] => {
+      const { plan: code, survived: fresh, isCarried } = now.of(definition.name)
+      return [definition.name, { definition, isCarried, code, fresh, settledCode: settled.of(definition.name).plan }]
+    })
     return {
       placeable: [...placeable.values()],
       // If a drive is in both lists, use what its node has announced. That is newer than the row in the database.
@@ -48,20 +52,11 @@ export class DriveSituations {
       lost: look.lost,
       // A drive may still take shards for a moment after its drain begins. It counts as drained once it has stopped.
       drained: new Map([...look.drained].filter(([driveId]) => !placeable.has(driveId))),
-      code,
-      settledCode: groups.codeOf(expected),
+      code: now.plain.plan,
+      settledCode: settled.plain.plan,
       whole: expected.length === placeable.size,
-      fresh:
-        code === null
-          ? null
-          : leastSurvived(
-              groups.winners().map((members) =>
-                lossesSurvived(
-                  code.k,
-                  members.flatMap((driveId) => placeable.get(driveId) ?? []),
-                ),
-              ),
-            ),
+      fresh: now.plain.survived,
+      ...(classes.length > 0 && { classes: new Map(classes) }),
     }
   }
 }

@@ -9,6 +9,7 @@ import { formatAge, formatBytes } from '../../../shared/amounts.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import type { MetadataPart, PlacementGroup, RepairProgress } from '../../metadata/contract.ts'
+import { targetOf } from '../../placement/class-aim.ts'
 import { isDead, remedyFor } from '../../placement/remedy.ts'
 import { pauseAmong, type BackgroundTask } from '../../tasks/background.ts'
 import { oneAtATime } from '../../tasks/one-at-a-time.ts'
@@ -210,7 +211,7 @@ async function needs(
   situation: Situation,
   noRoom: ReadonlyMap<PgId, DriveId>,
 ): Promise<Need[]> {
-  const { drained, code } = situation
+  const { drained } = situation
   const found: Need[] = []
   await eachInSlices(groups, (group) => {
     if (group.bytes <= 0) return
@@ -220,6 +221,7 @@ async function needs(
     if (dead === 0 && group.members.some((driveId) => drained.has(driveId))) return
     const { kind } = remedyFor(group, situation, noRoom.has(group.id))
     if (kind === 'none') return
+    const { code } = targetOf(group, situation)
     const bytes =
       kind === 're-encode' && code !== null
         ? (group.bytes * (code.k + code.m)) / code.k

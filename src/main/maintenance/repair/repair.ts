@@ -6,15 +6,9 @@
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
-import type {
-  BlobRow,
-  Partition,
-  MetadataPart,
-  ObjectMetadata,
-  PlacementGroup,
-  RepairEntry,
-} from '../../metadata/contract.ts'
+import type { Partition, MetadataPart, ObjectMetadata, PlacementGroup, RepairEntry } from '../../metadata/contract.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
+import { storedBytes } from '../../placement/reencode-blob.ts'
 import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import { Backoff } from '../../tasks/backoff.ts'
 import type { Pace } from '../../tasks/pace.ts'
@@ -44,17 +38,6 @@ const IDLE_MS = 2000
 const MISSING: readonly RepairEntry['reason'][] = ['left-out', 'drive-lost']
 
 export const NO_KEY = Buffer.alloc(0)
-
-/** Describes a blob for the addon. The data key is empty, because repair works on the encrypted bytes. */
-export const storedBytes = (row: BlobRow) => ({
-  bucketId: row.bucketId,
-  blobId: row.blobId,
-  pgId: row.pgId,
-  size: row.size,
-  stripeBytes: row.stripeBytes,
-  encrypted: row.encrypted,
-  dataKey: NO_KEY,
-})
 
 /** The name of the lease that a node holds while it moves a shard of this group. */
 export const moveLease = (pgId: PgId): string => `move of group ${pgId}`

@@ -8,16 +8,20 @@ import type {
   LifecyclePass,
   OldRows,
   Page,
+  PassKind,
 } from '../model.ts'
 
 /** The queries of lifecycle rules. They read a bucket in the order of its keys. */
 export interface LifecycleTable {
   /**
    * Returns how far each bucket's pass has come, and the database's time. A pass is one scan of a bucket for objects
-   * that its lifecycle rules delete.
+   * that its lifecycle rules delete or move.
    */
-  passes(bucketIds: readonly BucketId[]): Promise<{ nowMs: number; passes: Map<BucketId, LifecyclePass> }>
-  notePass(bucketId: BucketId, pass: LifecyclePass): Promise<void>
+  passes(
+    bucketIds: readonly BucketId[],
+    kind: PassKind,
+  ): Promise<{ nowMs: number; passes: Map<BucketId, LifecyclePass> }>
+  notePass(bucketId: BucketId, pass: LifecyclePass, kind: PassKind): Promise<void>
   /** Scans the next `limit` current versions, and returns those that match one of the filters. */
   objects(bucketId: BucketId, wanted: readonly OldRows[], from: string, limit: number): Promise<Page<ExpiringObject>>
   /** Scans the next `limit` noncurrent versions and delete markers, and returns those that match one of the filters. */

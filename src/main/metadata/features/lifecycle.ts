@@ -4,6 +4,7 @@
  * node.
  */
 import type { BucketId, UploadId, VersionId } from '../../../shared/ids.ts'
+import { STANDARD, STORAGE_CLASSES } from '../../../shared/s3/storage-classes.ts'
 import type {
   ExpiringObject,
   ExpiringVersion,
@@ -12,16 +13,30 @@ import type {
   LifecycleTable,
   OldRows,
   Page,
+  PassKind,
 } from '../contract.ts'
 import { after, compareKeys, successor } from '../objects/keys.ts'
 import type { Pool } from '../../postgres/pool.ts'
-import { tagsOf } from '../objects/records.ts'
+import { BODY_BLOB, BODY_PARTS, tagsOf } from '../objects/records.ts'
 import { CLOCK_MS } from '../commit/references.ts'
 
 /**
  * The limit for counting the newer versions of a key. A lifecycle rule keeps at most 100, plus one for a delete marker.
  */
 const MAX_NEWER = 101
+
+const PASSES: Record<PassKind, string> = { expiry: 'lifecycle_passes', transitions: 'transition_passes' }
+/** The columns that `Conditions` needs. */
+const FILTERED = 'key, size, modified_ms, tags, storage_class, body, content_id'
+
+/** SQL for the storage class in which the last blob of a row lies. A transition moves that one last. NULL without blobs. */
+const CLASS_OF_BYTES = `(
+  SELECT coalesce(g.storage_class, '${STANDARD}') FROM blobs AS b JOIN placement_groups AS g ON g.id = b.pg_id
+  WHERE b.bucket_id = $1 AND b.blob_id = CASE page.body WHEN ${BODY_BLOB} THEN page.content_id WHEN ${BODY_PARTS} THEN (
+    SELECT p.blob_id FROM parts AS p
+    WHERE p.bucket_id = $1 AND p.upload_id = page.content_id AND p.body = ${BODY_BLOB} AND p.start IS NOT NULL
+    ORDER BY p.part_number DESC LIMIT 1
+  ) END)`
 
 export class Lifecycle implements LifecycleTable {
   readonly #pool: Pool
@@ -30,10 +45,13 @@ export class Lifecycle implements LifecycleTable {
     this.#pool = pool
   }
 
-  async passes(bucketIds: readonly BucketId[]): Promise<{ nowMs: number; passes: Map<BucketId, LifecyclePass> }> {
+  async passes(
+    bucketIds: readonly BucketId[],
+    kind: PassKind,
+  ): Promise<{ nowMs: number; passes: Map<BucketId, LifecyclePass> }> {
     const rows = await this.#pool.query<[number, BucketId | null, string, string | null]>(
       `SELECT ${CLOCK_MS}, p.bucket_id, p.name, p.place
-       FROM (SELECT) AS clock LEFT JOIN lifecycle_passes AS p ON p.bucket_id = ANY($1::int8[])`,
+       FROM (SELECT) AS clock LEFT JOIN ${PASSES[kind]} AS p ON p.bucket_id = ANY($1::int8[])`,
       [bucketIds],
     )
     const passes = rows.flatMap(([, bucketId, name, place]): [BucketId, LifecyclePass][] =>
@@ -44,9 +62,9 @@ export class Lifecycle implements LifecycleTable {
     return { nowMs: rows[0]![0], passes: new Map(passes) }
   }
 
-  async notePass(bucketId: BucketId, { name, place }: LifecyclePass): Promise<void> {
+  async notePass(bucketId: BucketId, { name, place }: LifecyclePass, kind: PassKind): Promise<void> {
     await this.#pool.query(
-      `INSERT INTO lifecycle_passes (bucket_id, name, place) VALUES ($1, $2, $3)
+      `INSERT INTO ${PASSES[kind]} (bucket_id, name, place) VALUES ($1, $2, $3)
        ON CONFLICT (bucket_id) DO UPDATE SET name = excluded.name, place = excluded.place`,
       [bucketId, name, place === null ? null : JSON.stringify(place)],
     )
@@ -64,7 +82,7 @@ export class Lifecycle implements LifecycleTable {
     const old = sql.anyOf(range)
     const rows = await this.#pool.query<[string, string, boolean, boolean]>(
       `SELECT key, revision::text, n = $3, ${old} FROM (
-         SELECT key, size, modified_ms, tags, xmin AS revision, row_number() OVER (ORDER BY key) AS n
+         SELECT ${FILTERED}, xmin AS revision, row_number() OVER (ORDER BY key) AS n
          FROM objects WHERE bucket_id = $1 AND key >= $2 ${sql.below(range.upper)} ORDER BY key LIMIT $3
        ) AS page WHERE n = $3 OR ${old}`,
       sql.values,
@@ -117,7 +135,7 @@ export class Lifecycle implements LifecycleTable {
            (SELECT o.modified_ms ${others('objects')})) END AS since_ms
          FROM (
            SELECT *, ${old} AS old FROM (
-             SELECT key, sequence, size, modified_ms, tags, version_id, delete_marker, xmin AS revision,
+             SELECT ${FILTERED}, sequence, version_id, delete_marker, xmin AS revision,
                row_number() OVER w AS n, lag(key) OVER w AS key_before, lag(modified_ms) OVER w AS modified_before
              FROM object_versions
              WHERE bucket_id = $1 AND (key, sequence) >= ($2, $4) ${sql.below(range.upper)}
@@ -246,7 +264,7 @@ class Conditions {
   /** Returns an SQL condition for rows that match one of the filters and are old enough for that filter. */
   anyOf({ prefix: common, wanted }: Range, time = 'modified_ms'): string {
     return `(${wanted
-      .map(({ filter: { prefix = '', tags, sizeAbove, sizeBelow }, beforeMs, deleteMarkers }) =>
+      .map(({ filter: { prefix = '', tags, sizeAbove, sizeBelow }, beforeMs, deleteMarkers, toClass }) =>
         [
           `${time} <= ${this.value(beforeMs)}`,
           ...(deleteMarkers === true ? ['delete_marker'] : []),
@@ -254,9 +272,19 @@ class Conditions {
           ...(sizeAbove === undefined ? [] : [`size > ${this.value(sizeAbove)}`]),
           ...(sizeBelow === undefined ? [] : [`size < ${this.value(sizeBelow)}`]),
           ...(tags === undefined ? [] : [`tags::jsonb @> ${this.value(JSON.stringify(tags))}::jsonb`]),
+          ...(toClass === undefined ? [] : [this.#canMove(toClass)]),
         ].join(' AND '),
       )
       .join(' OR ')})`
+  }
+
+  /** An object can move if its class is an earlier one, or if it had this class before the class had drives. */
+  #canMove({ name, definedMs }: NonNullable<OldRows['toClass']>): string {
+    const earlier = this.value(STORAGE_CLASSES.slice(0, STORAGE_CLASSES.indexOf(name)))
+    const wanted = this.value(name)
+    return `content_id IS NOT NULL AND CASE WHEN storage_class = ${wanted} AND modified_ms < ${this.value(definedMs)}
+      THEN coalesce(${CLASS_OF_BYTES} <> ${wanted}, false)
+      ELSE coalesce(storage_class, '${STANDARD}') = ANY(${earlier}::text[]) END`
   }
 
   value(value: unknown): string {

@@ -13,7 +13,8 @@ import { lockBucket } from './buckets.ts'
 import type { AppendOutcome, AppendRequest, Checksum } from '../contract.ts'
 import { appendEvents, eventKind, noteOrigin } from '../features/events.ts'
 import { isStorable } from './keys.ts'
-import { lockGroupFor, type PlacementGroups } from '../storage/placement-groups.ts'
+import { lockGroupFor } from '../storage/group-lock.ts'
+import type { PlacementGroups } from '../storage/placement-groups.ts'
 import {
   attributesOf,
   BODY_BLOB,
@@ -159,7 +160,12 @@ async function firstManifest(
 }
 
 /** Returns a manifest that only this object uses. If the object shares its manifest, the manifest is copied. */
-async function ownManifest(session: Session, bucketId: BucketId, shared: UploadId, size: number): Promise<UploadId> {
+export async function ownManifest(
+  session: Session,
+  bucketId: BucketId,
+  shared: UploadId,
+  size: number,
+): Promise<UploadId> {
   const [manifest] = await session.query<[number, number]>(
     'SELECT refs, size FROM manifests WHERE bucket_id = $1 AND upload_id = $2 FOR UPDATE',
     [bucketId, shared],

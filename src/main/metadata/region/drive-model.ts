@@ -1,6 +1,6 @@
 /** The records of drives. */
 import type { DriveId, NodeId } from '../../../shared/ids.ts'
-import type { DriveKind } from '../../../shared/storage-classes.ts'
+import type { DriveKind } from '../../../shared/s3/storage-classes.ts'
 
 export interface DriveRecord {
   driveId: DriveId

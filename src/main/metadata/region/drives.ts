@@ -3,7 +3,7 @@
  * removed.
  */
 import type { DriveId, NodeId, PgId } from '../../../shared/ids.ts'
-import type { DriveKind } from '../../../shared/storage-classes.ts'
+import type { DriveKind } from '../../../shared/s3/storage-classes.ts'
 import type { DriveRecord, DriveRegistration, DriveTable, PgState } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'

@@ -1,6 +1,6 @@
 /** The part of ../contract.ts for nodes, drives, leases, the journal, and the database itself. */
 import type { DeploymentId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
-import type { DriveKind } from '../../../shared/storage-classes.ts'
+import type { DriveKind } from '../../../shared/s3/storage-classes.ts'
 import type { Names } from '../../../shared/text/names.ts'
 import type {
   DatabaseIdentity,

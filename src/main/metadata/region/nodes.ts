@@ -56,7 +56,7 @@ export class Nodes implements NodeTable {
     const [row] = await this.#pool.query<[number, boolean]>(
       `WITH renewed AS (
          UPDATE nodes
-         SET process_id = $2, full_copies_process_id = $2, verdicts_process_id = $2,
+         SET process_id = $2, full_copies_process_id = $2, verdicts_process_id = $2, classes_process_id = $2,
            lease_until_ms = ${CLOCK_MS} + $3, oldest_read_ms = greatest(oldest_read_ms, $4),
            in_use = $5::int8[], reported_ms = $6, wanted = coalesce($7::int8[], wanted)
          WHERE node_id = $1 AND removed_ms IS NULL
@@ -101,7 +101,7 @@ export class Nodes implements NodeTable {
 
   async takeOverLease(nodeId: NodeId, deadProcessIds: string[], processId: string): Promise<void> {
     await this.#pool.query(
-      `UPDATE nodes SET process_id = $3, full_copies_process_id = $3, verdicts_process_id = $3
+      `UPDATE nodes SET process_id = $3, full_copies_process_id = $3, verdicts_process_id = $3, classes_process_id = $3
        WHERE node_id = $1 AND process_id = ANY ($2::text[])`,
       [nodeId, deadProcessIds, processId],
     )

@@ -21,6 +21,7 @@ export type RegionMetadata = MetadataPart<{
   drives: 'list' | 'setState' | 'setKind' | 'drain' | 'cancelDrain' | 'repairWithoutDelay'
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
   groups: 'ofPartition' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives' | 'fullCopyBytes'
+  classes: 'list' | 'set' | 'remove' | 'earlierNodes' | 'space'
   partitionReports: 'exchange'
   healthTable: 'report' | 'reports' | 'queuedBlobs' | 'removalHolds'
   blobs: 'ofGroup'
@@ -73,6 +74,7 @@ export function wholeRegion(
     },
     dataMoves: dataMovesOf(region),
     groups: groupsOf(region),
+    classes: classesOf(region),
     partitionReports: first.partitionReports,
     healthTable: healthOf(region),
     blobs: {
@@ -209,8 +211,8 @@ function groupsOf({ databases, known }: AllDatabases): RegionMetadata['groups'] 
         for (const [driveId, bytes] of one) sums.set(driveId, (sums.get(driveId) ?? 0) + bytes)
       return sums
     },
-    belowFull: async (code, absent) =>
-      (await known('weak groups', (metadata) => metadata.groups.belowFull(code, absent))).reduce((all, one) => ({
+    belowFull: async (...request) =>
+      (await known('weak groups', (metadata) => metadata.groups.belowFull(...request))).reduce((all, one) => ({
         ...sumOfCosts(all, one),
         blobs: all.blobs + one.blobs,
         incomplete: all.incomplete + one.incomplete,
@@ -227,6 +229,27 @@ function groupsOf({ databases, known }: AllDatabases): RegionMetadata['groups'] 
       (
         await Promise.all([...databases.values()].map(({ metadata }) => metadata.groups.withoutDrives(...request)))
       ).reduce(sumOfCosts),
+  }
+}
+
+function classesOf({ first, known }: AllDatabases): RegionMetadata['classes'] {
+  return {
+    list: () => first.classes.list(),
+    set: (...request) => first.classes.set(...request),
+    remove: (name) => first.classes.remove(name),
+    earlierNodes: () => first.classes.earlierNodes(),
+    async space(classes) {
+      const all = (await known('classes', (metadata) => metadata.classes.space(classes))).flat()
+      return [...Map.groupBy(all, ({ name }) => name).values()].map((parts) =>
+        parts.reduce((a, b) => ({
+          name: a.name,
+          objectBytes: a.objectBytes + b.objectBytes,
+          storedBytes: a.storedBytes + b.storedBytes,
+          oldBytes: a.oldBytes + b.oldBytes,
+          movingBytes: a.movingBytes + b.movingBytes,
+        })),
+      )
+    },
   }
 }
 

@@ -3,7 +3,9 @@ import { AnvilError } from '../../../shared/errors.ts'
 import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
 import type { BlobLayout, BlobRow, BlobTable, DatabaseIdentity, MissingShard } from '../contract.ts'
 import { requireIdentity } from '../region/identity.ts'
-import { lockGroupFor, type PlacementGroups } from './placement-groups.ts'
+import { lockGroupFor } from './group-lock.ts'
+import type { PlacementGroups } from './placement-groups.ts'
+import type { Session } from '../../postgres/session.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { BODY_BLOB } from '../objects/records.ts'
 import { DROP_LISTED_REFERENCES, missingMask, reportMissing } from '../commit/references.ts'
@@ -74,12 +76,7 @@ export class Blobs implements BlobTable {
          VALUES ($1, $2, $3, $4, $5, 1, false)`,
         [bucketId, blobId, pgId, size, stripeBytes],
       )
-      if (missing.length > 0) {
-        await session.query(
-          reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
-          [bucketId, blobId, pgId, missingMask(missing)],
-        )
-      }
+      await queueMissing(session, bucketId, { blobId, pgId }, missing)
       this.#groups.addBytes(pgId, size)
     })
   }
@@ -146,25 +143,50 @@ export class Blobs implements BlobTable {
         if (AnvilError.is(error, 'MetadataUnavailable') && 'reason' in error.details) throw new RolledBack(false)
         throw error
       }
-      const [moved] = await session.query<[number]>(
-        'UPDATE blobs SET pg_id = $4 WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3 AND refs > 0 RETURNING size',
-        [bucketId, blobId, from, to],
-      )
-      if (moved === undefined) throw new RolledBack(false)
-      await session.query('DELETE FROM repair_queue WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3', [
-        bucketId,
-        blobId,
-        from,
-      ])
-      if (missing.length > 0) {
-        await session.query(
-          reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
-          [bucketId, blobId, to, missingMask(missing)],
-        )
-      }
-      this.#groups.addBytes(to, moved[0])
-      this.#groups.addBytes(from, -moved[0])
+      const size = await moveBlobRow(session, { bucketId, blobId, pgId: from, to, missing })
+      if (size === null) throw new RolledBack(false)
+      this.#groups.addBytes(to, size)
+      this.#groups.addBytes(from, -size)
       return true
     })
   }
+}
+
+interface BlobMove extends Pick<BlobRow, 'bucketId' | 'blobId' | 'pgId'> {
+  to: PgId
+  missing: MissingShard[]
+  /** @default any number */
+  mostReferences?: number
+}
+
+/** Call `lockGroupFor` first. Returns the size of the blob, or null if it was deleted, moved or shared meanwhile. */
+export async function moveBlobRow(session: Session, move: BlobMove): Promise<number | null> {
+  const { bucketId, blobId, pgId, to, missing, mostReferences = null } = move
+  const [moved] = await session.query<[number]>(
+    `UPDATE blobs SET pg_id = $4
+     WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3 AND refs BETWEEN 1 AND coalesce($5, refs) RETURNING size`,
+    [bucketId, blobId, pgId, to, mostReferences],
+  )
+  if (moved === undefined) return null
+  await session.query('DELETE FROM repair_queue WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3', [
+    bucketId,
+    blobId,
+    pgId,
+  ])
+  await queueMissing(session, bucketId, { blobId, pgId: to }, missing)
+  return moved[0]
+}
+
+/** Puts the shards that a write has left out into the repair queue. */
+export async function queueMissing(
+  session: Session,
+  bucketId: BucketId,
+  { blobId, pgId }: Pick<BlobLayout, 'blobId' | 'pgId'>,
+  missing: MissingShard[],
+): Promise<void> {
+  if (missing.length === 0) return
+  await session.query(
+    reportMissing('SELECT $1::int8 AS bucket_id, $2::uuid AS content_id, $3::int8 AS pg_id, $4::int8 AS missing'),
+    [bucketId, blobId, pgId, missingMask(missing)],
+  )
 }

@@ -11,6 +11,7 @@ import type {
   PlacementGroup,
   RepairEntry,
 } from '../model.ts'
+import type { ClassFloor } from './class-model.ts'
 import type { FullCopyBytes, LossCost, Partition, Rebalancing, RepairProgress, WeakGroups } from './data-moves-model.ts'
 
 /** The table of blobs. A blob is the stored bytes of one object or part, and its row names its placement group. */
@@ -80,8 +81,13 @@ export interface GroupTable {
    * Counts the groups whose data lacks full protection: one of their drives is in `absent`, or their erasure code is
    * weaker than `code`. Weaker means fewer parity shards (m), or the same m with fewer data shards (k). For groups of
    * full copies, only m is compared.
+   * @param floors they replace `code` for the groups of their classes
    */
-  belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups>
+  belowFull(
+    code: { k: number; m: number } | null,
+    absent: readonly DriveId[],
+    floors?: readonly ClassFloor[],
+  ): Promise<WeakGroups>
   /**
    * Estimates the effect of losing the drives `driveIds`, in addition to the `absent` ones. Returns how much data has
    * shards on `driveIds`, and how many more shards that data could lose afterwards.
@@ -90,8 +96,9 @@ export interface GroupTable {
   /**
    * Returns the open group with k data shards, m parity shards and exactly these drives. Creates the group if there is
    * none. The result is never a group for full copies (see `openFullCopies`).
+   * @param storageClass @default STANDARD
    */
-  open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup>
+  open(k: number, m: number, members: DriveId[], storageClass?: string): Promise<PlacementGroup>
   /**
    * Returns the open group that stores small blobs as full copies on these drives, and creates it if there is none. If
    * an ordinary group with the same code and drives is open, returns that one instead.
@@ -99,7 +106,7 @@ export interface GroupTable {
    * Returns null instead of creating a group while a node of an older Anvil version runs. That node would mistake the
    * group for one with too little protection.
    */
-  openFullCopies(members: DriveId[]): Promise<PlacementGroup | null>
+  openFullCopies(members: DriveId[], storageClass?: string): Promise<PlacementGroup | null>
   /**
    * Returns the approximate total size of the blobs that are stored as full copies, or null if no such blob is in use.
    */

@@ -3,8 +3,10 @@
  * The drives of a closed group are replaced by compare-and-set (rules `group-lock`, `generations` and `moves`).
  */
 import { AnvilError } from '../../../shared/errors.ts'
-import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
+import type { DriveId, PgId } from '../../../shared/ids.ts'
+import { STANDARD } from '../../../shared/s3/storage-classes.ts'
 import type {
+  ClassFloor,
   DatabaseIdentity,
   Partition,
   GroupTable,
@@ -16,16 +18,19 @@ import type {
 import { EMPTY } from '../region/drives.ts'
 import { requireIdentity, TIMELINE } from '../region/identity.ts'
 import { skipGroupIdsAfterRestart } from '../region/restores.ts'
+import { CLOSED } from './group-lock.ts'
 import { DELETED_KEPT_MS, KnownGroups, PAGE } from './known-groups.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { CLOCK_MS, NOW_MS } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
 import type { Lane } from '../commit/transaction.ts'
+import { CLASS_OF_GROUP } from './classes.ts'
 import type { FullCopyBytes } from './data-moves-model.ts'
 import { belowFull, blobsOf, withoutDrives } from './weak-groups.ts'
 
 const STATES: PgState[] = ['open', 'sealed', 'closed']
-const CLOSED = 2
+/** The state of an open group of another class than STANDARD (migration 0039_storage_classes). */
+const OPEN_IN_CLASS = -1
 /**
  * A group's generation is its version number. Nodes and drives see it as timeline * GENERATION_SPAN + the stored value.
  * The timeline is a number of the database that grows with each failover of Postgres. So after a failover, every
@@ -57,7 +62,7 @@ const BYTES = 'coalesce((SELECT bytes FROM placement_group_sizes WHERE pg_id = p
 /** SQL for a group's size, with 0 for every empty group. The table stores 1 for an empty group that once held data. */
 const HELD_BYTES = `coalesce(nullif(${BYTES}, 1), 0)`
 const COLUMNS = `id, k, m, members, state, ${GENERATION}, ${BYTES}, opened_ms, incoming_index, incoming_drive,
-  full_copies`
+  full_copies, ${CLASS_OF_GROUP}`
 /** The columns for queries that list groups. Unlike COLUMNS, they report the size of every empty group as 0. */
 const LISTED = COLUMNS.replace(BYTES, HELD_BYTES)
 type Row = [
@@ -72,12 +77,14 @@ type Row = [
   incomingIndex: number | null,
   incomingDrive: DriveId | null,
   fullCopies: boolean,
+  storageClass: string,
 ]
 
 function groupOf(row: Row): PlacementGroup {
-  const [id, k, m, members, state, generation, bytes, openedMs, index, drive, fullCopies] = row
+  const [id, k, m, members, code, generation, bytes, openedMs, index, drive, fullCopies, storageClass] = row
+  const state = code === OPEN_IN_CLASS ? 'open' : STATES[code]!
   const incoming = index === null || drive === null ? null : { index, drive }
-  return { id, k, m, members, state: STATES[state]!, generation, bytes, openedMs, incoming, fullCopies }
+  return { id, k, m, members, state, generation, bytes, openedMs, incoming, fullCopies, storageClass }
 }
 
 export class PlacementGroups implements GroupTable {
@@ -146,7 +153,7 @@ export class PlacementGroups implements GroupTable {
     const all: PlacementGroup[] = []
     for (;;) {
       const page = await this.#select(
-        'FROM placement_groups WHERE state = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3',
+        'FROM placement_groups WHERE greatest(state, 0) = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3',
         [states.map((state) => STATES.indexOf(state)), all.at(-1)?.id ?? 0, PAGE],
       )
       all.push(...page)
@@ -188,17 +195,22 @@ export class PlacementGroups implements GroupTable {
     )
   }
 
-  belowFull(code: { k: number; m: number } | null, absent: readonly DriveId[]): Promise<WeakGroups> {
-    return belowFull(this.#background.pool, code, absent)
+  belowFull(
+    code: { k: number; m: number } | null,
+    absent: readonly DriveId[],
+    floors?: readonly ClassFloor[],
+  ): Promise<WeakGroups> {
+    return belowFull(this.#background.pool, code, absent, floors)
   }
 
   withoutDrives(driveIds: readonly DriveId[], absent: readonly DriveId[]): Promise<LossCost> {
     return withoutDrives(this.#background.pool, driveIds, absent)
   }
 
-  async open(k: number, m: number, members: DriveId[]): Promise<PlacementGroup> {
+  async open(k: number, m: number, members: DriveId[], storageClass = STANDARD): Promise<PlacementGroup> {
+    const shape = { k, m, members, fullCopies: false, storageClass }
     for (;;) {
-      const group = (await findOpen(this.#requests.pool, k, m, members)) ?? (await this.#make(k, m, members, false))
+      const group = (await findOpen(this.#requests.pool, shape)) ?? (await this.#make(shape))
       if (!group.fullCopies) return group
       // The open group on these drives is for full copies, and large blobs must not go into it. Only one group with
       // this code and these drives can be open. So seal that group, and open an ordinary one in the next round.
@@ -206,16 +218,16 @@ export class PlacementGroups implements GroupTable {
     }
   }
 
-  async openFullCopies(members: DriveId[]): Promise<PlacementGroup | null> {
+  async openFullCopies(members: DriveId[], storageClass = STANDARD): Promise<PlacementGroup | null> {
     const { pool } = this.#requests
-    const m = members.length - 1
-    const open = await findOpen(pool, 1, m, members)
+    const shape = { k: 1, m: members.length - 1, members, fullCopies: true, storageClass }
+    const open = await findOpen(pool, shape)
     if (open !== null) return open
     const older = await pool.query(
       `SELECT 1 FROM nodes WHERE process_id IS NOT NULL AND lease_until_ms >= ${CLOCK_MS}
          AND full_copies_process_id IS DISTINCT FROM process_id LIMIT 1`,
     )
-    return older.length > 0 ? null : this.#make(1, m, members, true)
+    return older.length > 0 ? null : this.#make(shape)
   }
 
   async fullCopiesLeft(): Promise<number | null> {
@@ -236,8 +248,9 @@ export class PlacementGroups implements GroupTable {
   }
 
   /** Opens a group. If another node has just opened one with this code and these members, returns that one. */
-  #make(k: number, m: number, members: DriveId[], fullCopies: boolean): Promise<PlacementGroup> {
-    const find = (session: Session): Promise<PlacementGroup | null> => findOpen(session, k, m, members)
+  #make(shape: Shape): Promise<PlacementGroup> {
+    const { k, m, members, fullCopies, storageClass } = shape
+    const find = (session: Session): Promise<PlacementGroup | null> => findOpen(session, shape)
     return this.#requests.transactions.run(async (session) => {
       await this.#skipIdsAfterFailover(session)
       await skipGroupIdsAfterRestart(session)
@@ -265,11 +278,11 @@ export class PlacementGroups implements GroupTable {
         // statement waits for that commit and inserts nothing. `find` then returns the other node's row.
         await session.query(
           `WITH made AS (
-             INSERT INTO placement_groups (k, m, members, full_copies, opened_ms)
-             VALUES ($1, $2, $3::uuid[], $4, ${NOW_MS})
-             ON CONFLICT (k, m, members) WHERE state = 0 DO NOTHING RETURNING id
+             INSERT INTO placement_groups (k, m, members, full_copies, opened_ms, storage_class, state)
+             VALUES ($1, $2, $3::uuid[], $4, ${NOW_MS}, $5, $6)
+             ON CONFLICT DO NOTHING RETURNING id
            ) INSERT INTO placement_group_sizes SELECT id, 0 FROM made`,
-          [k, m, members, fullCopies],
+          [k, m, members, fullCopies, ...(storageClass === STANDARD ? [null, 0] : [storageClass, OPEN_IN_CLASS])],
         )
         const made = await find(session)
         if (made !== null) return made
@@ -279,7 +292,7 @@ export class PlacementGroups implements GroupTable {
 
   async seal(id: PgId): Promise<void> {
     await this.#requests.pool.query(
-      `UPDATE placement_groups SET state = 1, sealed_ms = ${CLOCK_MS} WHERE id = $1 AND state = 0`,
+      `UPDATE placement_groups SET state = 1, sealed_ms = ${CLOCK_MS} WHERE id = $1 AND state <= 0`,
       [id],
     )
   }
@@ -432,16 +445,20 @@ export class PlacementGroups implements GroupTable {
   }
 }
 
-async function findOpen(
-  on: Pick<Session, 'query'>,
-  k: number,
-  m: number,
-  members: DriveId[],
-): Promise<PlacementGroup | null> {
-  const [row] = await on.query<Row>(
-    `SELECT ${COLUMNS} FROM placement_groups WHERE state = 0 AND k = $1 AND m = $2 AND members = $3::uuid[]`,
-    [k, m, members],
-  )
+type Shape = Pick<PlacementGroup, 'k' | 'm' | 'members' | 'fullCopies' | 'storageClass'>
+
+async function findOpen(on: Pick<Session, 'query'>, shape: Shape): Promise<PlacementGroup | null> {
+  const { k, m, members, fullCopies, storageClass } = shape
+  const select = `SELECT ${COLUMNS} FROM placement_groups WHERE k = $1 AND m = $2 AND members = $3::uuid[]`
+  const [row] = await (storageClass === STANDARD
+    ? on.query<Row>(`${select} AND state = 0`, [k, m, members])
+    : on.query<Row>(`${select} AND state = ${OPEN_IN_CLASS} AND storage_class = $4 AND full_copies = $5`, [
+        k,
+        m,
+        members,
+        storageClass,
+        fullCopies,
+      ]))
   return row === undefined ? null : groupOf(row)
 }
 
@@ -451,38 +468,3 @@ async function findOpen(
  */
 const sameGeneration = (parameter: string): string =>
   `generation = ${parameter}::int8 % ${GENERATION_SPAN} AND ${TIMELINE} = ${parameter}::int8 / ${GENERATION_SPAN}`
-
-/**
- * Every commit of a blob calls this. It takes a shared lock on the group's row. It refuses the commit if the group is
- * closed (rule `group-lock`), or if the blob is marked for removal as an orphan (rule `orphans`). Postgres must already
- * have assigned an id to the transaction, so that orphan collection waits for it.
- * @throws AnvilError MetadataUnavailable
- */
-export async function lockGroupFor(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
-  const [group] = await session.query<[number]>(
-    'SELECT state FROM placement_groups WHERE id = $1 FOR SHARE',
-    [pgId],
-    'lock-pg',
-  )
-  if (group === undefined || group[0] === CLOSED) {
-    throw new AnvilError('MetadataUnavailable', 'the placement group is closed', {
-      details: { reason: 'placement-group-closed' },
-    })
-  }
-  await refuseCondemned(session, bucketId, blobId, pgId)
-}
-
-/**
- * Refuses the commit of a blob whose shards are marked for removal as orphans (condemned.ts).
- * @throws AnvilError MetadataUnavailable
- */
-async function refuseCondemned(session: Session, bucketId: BucketId, blobId: BlobId, pgId: PgId): Promise<void> {
-  const [condemned] = await session.query(
-    'SELECT 1 FROM condemned WHERE bucket_id = $1 AND blob_id = $2 AND pg_id = $3',
-    [bucketId, blobId, pgId],
-    'condemned',
-  )
-  if (condemned !== undefined) {
-    throw new AnvilError('MetadataUnavailable', 'the shards were given up', { details: { reason: 'condemned' } })
-  }
-}

@@ -1,8 +1,9 @@
 /** Counts the placement groups and blobs that lack shards because drives are away. */
 import type { DriveId } from '../../../shared/ids.ts'
 import { MIB } from '../../../shared/limits.ts'
-import type { LossCost, WeakGroups } from '../contract.ts'
+import type { ClassFloor, LossCost, WeakGroups } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
+import { CLASS_OF_GROUP } from './classes.ts'
 
 /**
  * The recorded size of a placement group is approximate. From this size on, we trust that the group holds data. For a
@@ -31,7 +32,12 @@ const groupsWithData = (condition: string): string => `
     FROM placement_groups WHERE ${condition} OFFSET 0
   ) AS found WHERE CASE WHEN bytes >= ${SURELY_HELD_BYTES} THEN true ELSE (${blobsOf('found', 1)}) IS NOT NULL END`
 
-const IS_NARROWER = '(m, k) < ($2::int2, $3::int2) AND NOT (full_copies AND m = $2::int2)'
+/** $2 and $3 are the widest of all floors, so that the index on codes can be used. $4 has the floors, as JSON. */
+const IS_NARROWER = `(m, k) < ($2::int2, $3::int2) AND (
+  SELECT (m, k) < (floor_m, floor_k) AND NOT (full_copies AND m = floor_m)
+  FROM jsonb_to_recordset($4::jsonb) AS floors (name text, since_ms int8, floor_k int2, floor_m int2)
+  WHERE name IS NULL OR name = ${CLASS_OF_GROUP} AND opened_ms >= since_ms
+  ORDER BY since_ms DESC NULLS LAST LIMIT 1)`
 
 const BELOW_FULL = `
   WITH weak AS MATERIALIZED (${groupsWithData(`${IS_NARROWER} OR members && $1::uuid[]`)}),
@@ -77,8 +83,17 @@ export async function belowFull(
   pool: Pool,
   code: { k: number; m: number } | null,
   absent: readonly DriveId[],
+  classes: readonly ClassFloor[] = [],
 ): Promise<WeakGroups> {
-  const [row] = await pool.query<Row>(BELOW_FULL, [absent, code?.m ?? 0, code?.k ?? 0])
+  const floors = [
+    { floor_k: code?.k ?? 0, floor_m: code?.m ?? 0 },
+    ...classes.flatMap(({ name, code: own, sinceMs, oldCode }) => [
+      { name, since_ms: sinceMs, floor_k: own.k, floor_m: own.m },
+      { name, since_ms: -1, floor_k: oldCode.k, floor_m: oldCode.m },
+    ]),
+  ]
+  const [widest] = floors.toSorted((a, b) => b.floor_m - a.floor_m || b.floor_k - a.floor_k)
+  const [row] = await pool.query<Row>(BELOW_FULL, [absent, widest!.floor_m, widest!.floor_k, JSON.stringify(floors)])
   const [groups, bytes, incomplete, withoutSpare, unreadable, leastSpare, lostDrives, [counted, countedBytes], queued] =
     row!
   const isExact = groups <= COUNTED_GROUPS && counted < COUNTED_BLOBS

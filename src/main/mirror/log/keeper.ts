@@ -38,6 +38,8 @@ export interface ClusterPlan {
   candidates: (Candidate & { processId: string })[]
   /** Running nodes whose drives are all drained or away. */
   unfit: ReadonlySet<NodeId>
+  /** Hosts that give way to those with SSDs. */
+  slow: ReadonlySet<string>
 }
 
 export interface KeeperOptions {
@@ -162,7 +164,9 @@ export class Keeper {
       ...[...roster.invited, ...known.keys()].filter(
         (nodeId) => !roster.members.includes(nodeId) && this.#mayInvite(known.get(nodeId)),
       ),
-    ].toSorted((a, b) => Number(b === host()) - Number(a === host()))
+    ].toSorted(
+      (a, b) => Number(b === host()) - Number(a === host()) || Number(plan.slow.has(a)) - Number(plan.slow.has(b)),
+    )
     const chosen = chooseMembers(
       [...new Set(order)].filter((one) => !isLeaving(one)).map((nodeId) => known.get(nodeId) ?? { nodeId, zone: '' }),
       size.members,

@@ -72,6 +72,16 @@ export function mirrorSize(
   return { quorum, members, drivesPerHost: Math.ceil((copies ?? m + 1) / quorum) }
 }
 
+/** The hosts that have too few SSDs for the log. It is empty unless the others are enough for a mirror of this size. */
+export function hostsWithoutSsds(
+  drives: readonly PlacementDrive[],
+  { members, drivesPerHost }: MirrorSize,
+): Set<string> {
+  const hosts = [...Map.groupBy(drives, ({ nodeId }) => nodeId)]
+  const slow = hosts.filter(([, its]) => its.filter(({ kind }) => kind === 'ssd').length < drivesPerHost)
+  return new Set(hosts.length - slow.length >= members ? slow.map(([nodeId]) => nodeId) : [])
+}
+
 export interface Candidate {
   nodeId: NodeId
   zone: string

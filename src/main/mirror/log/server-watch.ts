@@ -276,7 +276,7 @@ export class ServerWatch {
     const isAlone = isHost && [...setsOf(roster), roster.invited].flat().every((other) => other === nodeId)
     const copies = (isAlone ? loneCopies() : null) ?? roster.drives_per_host
     const { log } = this
-    native.setWalDrives(log, drives.walDrives(), copies, isAlone)
+    native.setWalDrives(log, drives.candidates(log, this.receiver.status()?.copies ?? [], copies), copies, isAlone)
     await this.receiver.run({
       ...login,
       log,

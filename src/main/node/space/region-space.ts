@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { layoutText, PLAIN_LAYOUT, STANDARD, STORAGE_CLASSES } from '../../../shared/s3/storage-classes.ts'
 import { callKind, type NodeCalls } from '../../cluster/calls.ts'
 import type { Member } from '../../cluster/membership/contract.ts'
 import type { Space__Output } from '../../grpc/generated/anvil/v1/Space.ts'
@@ -16,7 +17,7 @@ export interface RegionSpaceOptions {
   calls: Pick<NodeCalls, 'handle' | 'callEach'>
   own(): HostSpace
   members(): readonly Pick<Member, 'nodeId' | 'state'>[]
-  metadata: MetadataPart<{ nodes: 'list'; space: 'shards' }> & Pick<ObjectMetadata, 'health'>
+  metadata: MetadataPart<{ nodes: 'list'; space: 'shards'; classes: 'list' | 'space' }> & Pick<ObjectMetadata, 'health'>
   /** Data that was deleted after this moment is kept. */
   restorableSinceMs(): number
   logger: Logger
@@ -34,7 +35,7 @@ const CALLS_AT_ONCE = 128
 
 export class RegionSpace {
   readonly #options: RegionSpaceOptions
-  #rows: { nodes: NodeId[]; shards: ShardSpace } | null = null
+  #rows: { nodes: NodeId[]; shards: ShardSpace; classes: Space__Output['classes'] } | null = null
   #last: Space__Output | null = null
   #collectedMs = -Infinity
   /** Resolves when the running collection has ended, or has taken WAIT_MS. */
@@ -64,9 +65,10 @@ export class RegionSpace {
   async #collect(): Promise<void> {
     const [hosts] = await Promise.all([this.#askHosts(), this.#askDatabase()])
     if (this.#rows === null) return
-    const { nodes, shards } = this.#rows
+    const { nodes, shards, classes } = this.#rows
     this.#last = {
       ...divide([...hosts.values()], shards),
+      classes,
       deletedUntilMs: this.#deletedUntilMs(shards),
       missingNodes: nodes.filter((nodeId) => !hosts.has(nodeId)),
     }
@@ -88,7 +90,7 @@ export class RegionSpace {
     if (metadata.health().state !== 'ok') return
     try {
       const [nodes, shards] = await Promise.all([metadata.nodes.list(), metadata.space.shards()])
-      this.#rows = { nodes: nodes.map(({ nodeId }) => nodeId), shards }
+      this.#rows = { nodes: nodes.map(({ nodeId }) => nodeId), shards, classes: await classSpace(metadata) }
     } catch (error) {
       if (!AnvilError.is(error, 'MetadataUnavailable')) throw error
       logger.debug({ err: error }, 'the database did not say what the drives hold')
@@ -103,11 +105,25 @@ export class RegionSpace {
   }
 }
 
+/** STANDARD, the defined classes, and those that hold data of an earlier definition. Empty without definitions. */
+async function classSpace(metadata: RegionSpaceOptions['metadata']): Promise<Space__Output['classes']> {
+  const defined = await metadata.classes.list()
+  if (defined.length === 0) return []
+  const held = await metadata.classes.space(defined)
+  const standard = defined.find(({ name }) => name === STANDARD) ?? PLAIN_LAYOUT
+  return STORAGE_CLASSES.flatMap((name) => {
+    const [layout, space] = [defined.find((one) => one.name === name), held.find((one) => one.name === name)]
+    if (name !== STANDARD && (layout ?? space) === undefined) return []
+    const none = { objectBytes: 0, storedBytes: 0, oldBytes: 0, movingBytes: 0 }
+    return { ...(space ?? none), name, layout: layoutText(layout ?? standard) }
+  })
+}
+
 /** Divides the bytes of the hosts by kind. The parts add up to what the hosts have reported. */
 function divide(
   hosts: readonly HostSpace[],
   { objectBytes, parityBytes, fullCopyBytes, deletedBytes, backupBytes }: ShardSpace,
-): Omit<Space__Output, 'deletedUntilMs' | 'missingNodes'> {
+): Omit<Space__Output, 'deletedUntilMs' | 'missingNodes' | 'classes'> {
   const sum = (field: keyof HostSpace): number => hosts.reduce((all, host) => all + host[field], 0)
   const held = sum('liveBytes') - sum('logBytes')
   const named = objectBytes + parityBytes + fullCopyBytes + deletedBytes + backupBytes

@@ -2,6 +2,7 @@
 import { openFilesBudget } from '../../config/open-files.ts'
 import { databaseOf } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { watchClasses, type ClassWatch } from '../../cluster/class-watch.ts'
 import { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import { RegionWatch } from '../../cluster/region-watch.ts'
 import { Slowness } from '../../cluster/slowness.ts'
@@ -28,6 +29,7 @@ export interface NodeCluster {
   /** They do not advance yet: `serve` in node.ts starts them. */
   stamps: NodeStamps
   peers: Peers
+  classes: ClassWatch
   slowness: Slowness
   /** The lease that shows that this node is running. This one is in the region's first database (number 0). */
   lease: NodeLease
@@ -82,6 +84,18 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
     await joinPeers({ ...peerOptions, port: peerPort, local: drives, metadata: storage.metadata, news: watch }),
     (part) => part.close(),
   )
+  const classes = parts.add(
+    'storage classes',
+    watchClasses({
+      metadata: storage.metadata,
+      drives: peers.drives,
+      news: watch,
+      nodes: () => node.nodes().length,
+      logger,
+    }),
+    (part) => Promise.resolve(part.stop()),
+  )
+  await retrying(() => classes.refresh())
   state.peers = peers
   const known = await retrying(() => followNodes(station.mirrorParts, peers, databases.deploymentId))
   parts.add('list of nodes', known, (part) => Promise.resolve(part.stop()))
@@ -100,7 +114,7 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
     members: () => membership.members,
     calls: station.mirrorParts.node.calls,
   })
-  return { name, watch, drives, stamps, peers, slowness, lease, report, leaseIn }
+  return { name, watch, drives, stamps, peers, classes, slowness, lease, report, leaseIn }
 }
 
 /** @throws StartError if a drive has newer metadata than the embedded Postgres */

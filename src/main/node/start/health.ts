@@ -1,12 +1,16 @@
 /** Step 5 of a node's start: gives the health checks their facts. `serve` in node.ts starts them. */
 import { AnvilError } from '../../../shared/errors.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
+import { PLAIN_LAYOUT, usesKinds } from '../../../shared/s3/storage-classes.ts'
 import { OwnChecks, type OwnFacts } from '../../health/checks/own.ts'
 import type { LiveFacts } from '../../health/facts.ts'
 import { Redundancy } from '../../health/group-risks.ts'
 import { HealthMonitor } from '../../health/monitor.ts'
 import { RegionRedundancy } from '../../health/redundancy-figure.ts'
 import { StopQuestions } from '../../health/stop-questions.ts'
+import type { ClassFloor } from '../../metadata/contract.ts'
+import { narrowerOf } from '../../placement/class-aim.ts'
+import type { RegionSlots } from '../../placement/class-slots.ts'
 import { ownPartition } from '../../tasks/partitions.ts'
 import { statusOfAll } from '../background-work.ts'
 import { addressesFixedBy } from '../own-addresses.ts'
@@ -44,7 +48,8 @@ export function watchHealth(
   const redundancy = new RegionRedundancy({
     metadata: region,
     readable,
-    code: () => storage.groups.code,
+    code: () => storage.groups.slots.plain.plan,
+    floors: () => classFloors(storage.groups.slots),
     risk: () => risks.risk,
   })
   const own = new OwnChecks()
@@ -71,6 +76,13 @@ export function watchHealth(
   return { health, stops, redundancy, risks }
 }
 
+/** Says the same as `aimOf` in placement/class-aim.ts. */
+const classFloors = (slots: RegionSlots): ClassFloor[] =>
+  slots.input.classes.flatMap(({ name, sinceMs }) => {
+    const code = slots.of(name).plan
+    return code === null ? [] : { name, code, sinceMs, oldCode: narrowerOf(code, slots.plain.plan)! }
+  })
+
 function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeCluster, own: OwnChecks): LiveFacts {
   const { config, gate, state, view } = node
   const { membership, drives } = cluster.peers
@@ -81,6 +93,7 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
   const obstacle = state.mirror?.obstacle() ?? ''
   const slow = cluster.slowness.look()
   const global = storage.directory.health()
+  const { slots } = storage.groups
   const lines: OwnFacts['lines'] = {
     'further-database-away':
       failure === ''
@@ -98,6 +111,10 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
     reachable: drives.reachable,
     placeable: view().drives,
     code: storage.groups.code,
+    unmetClasses: slots.all
+      .filter(({ obstacle, layout }) => obstacle !== '' && layout !== PLAIN_LAYOUT)
+      .map(({ name, layout: { kind }, obstacle, isOnKind, plan }) => ({ name, kind, obstacle, isOnKind, plan })),
+    usesKinds: usesKinds(slots.input.classes),
     refusesUnprotected: view().everTwoDrives && !config.allowUnprotectedWrites,
     // The mirror's reason says more, and what to do.
     databaseAway: failure && (obstacle || failure),

@@ -1,4 +1,5 @@
 /** Step 8 of a node's start: opens gRPC and the metrics port, and completes the routes of the admin socket. */
+import { STANDARD } from '../../../shared/s3/storage-classes.ts'
 import type { TraceRequest } from '../../../shared/trace/lines.ts'
 import { nextEvents } from '../../grpc/event-pages.ts'
 import { hasDatabase } from '../../health/probes.ts'
@@ -60,9 +61,10 @@ export async function openOperatorPorts(
   )
   await traffic.start()
   node.state.traffic = traffic
-  const status = statusSource(node)
+  const space = regionSpace(node)
+  const status = statusSource(node, space)
   node.state.status = status
-  const metrics = metricsSource(node)
+  const metrics = metricsSource(node, space)
   node.state.inquiries = await offerInquiries(node, metrics)
   await openGrpc(config, node.grpc)
   parts.add('metrics', await openMetrics(config, metrics, logger), (part) => part.close())
@@ -83,9 +85,8 @@ export async function openOperatorPorts(
   return { traffic, status, inviter }
 }
 
-function statusSource(node: NodeParts): OperatorPorts['status'] {
+function statusSource(node: NodeParts, space: RegionSpace): OperatorPorts['status'] {
   const { config, databases, storage, region, health } = node
-  const space = regionSpace(node)
   const status = clusterStatusSource({
     deploymentId: databases.deploymentId,
     region: config.region,
@@ -96,6 +97,7 @@ function statusSource(node: NodeParts): OperatorPorts['status'] {
     metadata: region,
     globalHealth: () => storage.directory.health(),
     repairDelayMs: config.repairDelayMs,
+    betterCode: () => storage.groups.slots.of(STANDARD).betterCode,
     packetBytes: () => node.native.planeStats().flatMap(({ connections, mtu }) => (connections > 0 ? [mtu] : [])),
   })
   return async () => {
@@ -116,7 +118,7 @@ function regionSpace({ native, drives, mirrorParts, mirror, region, peers, logge
   })
 }
 
-function metricsSource(node: NodeParts): () => Promise<string> {
+function metricsSource(node: NodeParts, space: RegionSpace): () => Promise<string> {
   const { config, native, storage, workers, drives, peers, redundancy, gateways, further, health } = node
   const { membership, transport } = peers
   return nodeMetrics({
@@ -126,6 +128,11 @@ function metricsSource(node: NodeParts): () => Promise<string> {
     engine: () => native.stats(),
     drives: () => native.driveStats(),
     paths: () => drives.all,
+    ownDrives: () => drives.all,
+    classes: async () =>
+      node.view().classes?.length && node.nodes().toSorted()[0] === node.nodeId
+        ? ((await space.figures())?.classes ?? [])
+        : [],
     peers: () => native.planeStats(),
     // Leave out nodes that an operator has removed. Gossip remembers them for a day, and they would show up as missing
     // nodes.
@@ -176,9 +183,10 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
       background: statusOfAll(further.work),
       metadataCopies: mirror.status(),
     }),
-    // An `anvil admin` command calls this after changing users or buckets. `refresh` reads the changes, and tells all
+    // An `anvil admin` command calls this after changing users, buckets or classes. `refresh` reads the changes, and tells all
     // nodes of the region.
-    'POST /directory-changed': async () => void (await storage.directory.refresh()),
+    'POST /directory-changed': async () =>
+      void (await Promise.all([storage.directory.refresh(), node.classes.refresh()])),
     'POST /metadata/export': () => mirror.storeBackup(),
     'POST /scrub': () => all((part) => part.scrubNow()),
     'POST /run-now': () => all((part) => part.runNow()),

@@ -5,6 +5,7 @@
  */
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { DeploymentId } from '../../../shared/ids.ts'
+import { usesKinds } from '../../../shared/s3/storage-classes.ts'
 import { EarlyDrives } from '../../cluster/drives/early-drives.ts'
 import { openFilesBudget } from '../../config/open-files.ts'
 import type { HostDrive } from '../../mirror/drives.ts'
@@ -48,7 +49,8 @@ export async function openStation(node: NodeProcess, waiting: () => void): Promi
   const drives = (): HostDrive[] =>
     state.drives?.all.map((drive) => (drive.state === 'offline' ? earlyDrives.at(drive.path) : drive)) ??
     paths.map((path) => earlyDrives.at(path))
-  const mirror = (opened = mirrorParts({ ...node, drives, restart: restartProcess }))
+  const prefersSsd = (): boolean => usesKinds(node.view().classes ?? [])
+  const mirror = (opened = mirrorParts({ ...node, drives, prefersSsd, restart: restartProcess }))
   const workers = parts.add('worker pool', startWorkerPool(native, config.workers, logger), (part) => part.close())
   parts.add('early drives', earlyDrives, (part) => part.stop())
   const peerPort = lazyPeerPort(node, mirror)

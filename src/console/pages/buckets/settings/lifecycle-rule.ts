@@ -1,6 +1,6 @@
 /** Reads, describes and edits the XML of one lifecycle rule. An edit changes only the elements that it names. */
 import { parseIsoDate } from '../../../../shared/dates.ts'
-import type { LifecycleFilter, LifecycleRule } from '../../../../shared/s3/lifecycle.ts'
+import type { LifecycleFilter, LifecycleRule, Transition } from '../../../../shared/s3/lifecycle.ts'
 import { all, child, parseXml, text, xml } from '../../../api/xml.ts'
 import { count } from '../../../ui/format.ts'
 
@@ -28,7 +28,15 @@ export function readRule(rule: Element): LifecycleRule {
       noncurrent: { days: numberIn(noncurrent, 'NoncurrentDays')!, ...(keep !== undefined && { keep }) },
     }),
     ...(uploads !== undefined && { abortUploadsAfterDays: uploads }),
+    transitions: all(rule, 'Transition').map(readTransition),
+    noncurrentTransitions: all(rule, 'NoncurrentVersionTransition').map(readTransition),
   }
+}
+
+function readTransition(action: Element): Transition {
+  const days = numberIn(action, 'Days') ?? numberIn(action, 'NoncurrentDays')
+  const when = days === undefined ? { dateMs: parseIsoDate(text(action, 'Date'))! } : { days }
+  return { ...when, storageClass: text(action, 'StorageClass') }
 }
 
 function readExpiration(expiration: Element): NonNullable<LifecycleRule['expiration']> {
@@ -47,19 +55,36 @@ function conditionsOf(rule: Element): Element {
   return filter === undefined ? rule : (child(filter, 'And') ?? filter)
 }
 
-/** Says what the rule deletes, such as `Deletes objects after 30 days`. */
-export function effectsOf({ expiration = {}, noncurrent, abortUploadsAfterDays: uploads }: LifecycleRule): string {
+/** Says what the rule moves and deletes, such as `Deletes objects after 30 days`. */
+export function effectsOf(rule: LifecycleRule): string {
+  const {
+    expiration = {},
+    noncurrent,
+    abortUploadsAfterDays: uploads,
+    transitions = [],
+    noncurrentTransitions = [],
+  } = rule
   const { days, dateMs, deleteMarkers } = expiration
   const kept = noncurrent?.keep === undefined ? '' : ` (the newest ${noncurrent.keep} stay)`
   const what = [
     days !== undefined && `objects after ${count(days, 'day')}`,
-    dateMs !== undefined && `objects from ${new Date(dateMs).toISOString().slice(0, 10)} on`,
+    dateMs !== undefined && `objects ${fromText(dateMs)}`,
     deleteMarkers === true && 'delete markers that have no versions',
     noncurrent !== undefined && `old versions after ${count(noncurrent.days, 'day')}${kept}`,
     uploads !== undefined && `unfinished uploads after ${count(uploads, 'day')}`,
   ].filter((one) => one !== false)
-  return `Deletes ${what.join(', ') || 'nothing'}`
+  const moves = [
+    ...transitions.map((one) => `objects ${moveText(one)}`),
+    ...noncurrentTransitions.map((one) => `old versions ${moveText(one)}`),
+  ]
+  if (moves.length === 0) return `Deletes ${what.join(', ') || 'nothing'}`
+  return `Moves ${moves.join(', ')}${what.length === 0 ? '' : `. Deletes ${what.join(', ')}`}`
 }
+
+const fromText = (dateMs: number): string => `from ${new Date(dateMs).toISOString().slice(0, 10)} on`
+
+const moveText = ({ days, dateMs, storageClass }: Transition): string =>
+  `to ${storageClass} ${days === undefined ? fromText(dateMs!) : `after ${count(days, 'day')}`}`
 
 /** Describes each condition of a filter but its prefix, such as `with the tag kind: draft`. */
 export const tagsAndSizesOf = ({ tags = {}, sizeAbove, sizeBelow }: LifecycleFilter): string[] => [

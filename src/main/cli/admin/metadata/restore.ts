@@ -122,6 +122,7 @@ async function restoreAsNode(
     nodeId: identity.nodeId,
     gate: new DatabaseGate(),
     drives: () => drives,
+    prefersSsd: () => false,
     restart: () => {}, // Another restore has won. This one fails at its next step.
   })
   const { deploymentId } = parts.node.cluster.content ?? {}

@@ -22,6 +22,10 @@ export interface Drive {
    * Drives of one node with the same value share a file system: their space counts once. '': not known.
    */
   'fileSystem'?: (string);
+  /**
+   * ssd or hdd. '': not known.
+   */
+  'kind'?: (string);
 }
 
 export interface Drive__Output {
@@ -44,4 +48,8 @@ export interface Drive__Output {
    * Drives of one node with the same value share a file system: their space counts once. '': not known.
    */
   'fileSystem': (string);
+  /**
+   * ssd or hdd. '': not known.
+   */
+  'kind': (string);
 }

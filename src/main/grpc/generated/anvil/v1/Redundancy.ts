@@ -42,6 +42,10 @@ export interface Redundancy {
    */
   'fullCopyBytes'?: (number | string);
   'fullCopyStoredBytes'?: (number | string);
+  /**
+   * A code that would store more or survive more, as K+M; '' if there is none.
+   */
+  'betterCode'?: (string);
 }
 
 export interface Redundancy__Output {
@@ -85,4 +89,8 @@ export interface Redundancy__Output {
    */
   'fullCopyBytes': (number);
   'fullCopyStoredBytes': (number);
+  /**
+   * A code that would store more or survive more, as K+M; '' if there is none.
+   */
+  'betterCode': (string);
 }

@@ -1,5 +1,6 @@
 // Original file: proto/anvil/v1/cluster.proto
 
+import type { ClassSpace as _anvil_v1_ClassSpace, ClassSpace__Output as _anvil_v1_ClassSpace__Output } from '../../anvil/v1/ClassSpace.ts';
 
 /**
  * The first eight figures add up to the size of the drives' folders. With other_bytes, that is what their file systems use.
@@ -50,6 +51,10 @@ export interface Space {
    * The names of the nodes whose drives are left out: they are away, do not answer, or run an earlier version.
    */
   'missingNodes'?: (string)[];
+  /**
+   * Empty unless an operator has defined a storage class.
+   */
+  'classes'?: (_anvil_v1_ClassSpace)[];
 }
 
 /**
@@ -101,4 +106,8 @@ export interface Space__Output {
    * The names of the nodes whose drives are left out: they are away, do not answer, or run an earlier version.
    */
   'missingNodes': (string)[];
+  /**
+   * Empty unless an operator has defined a storage class.
+   */
+  'classes': (_anvil_v1_ClassSpace__Output)[];
 }

@@ -39,6 +39,13 @@ export interface StorageClass extends ClassLayout {
 /** The layout of STANDARD while nobody has defined it. */
 export const PLAIN_LAYOUT: ClassLayout = { kind: null, code: null, smallOnSsd: false }
 
+/** The definition that places the objects of a class: its own, or else that of STANDARD. */
+export const definitionFor = (classes: readonly StorageClass[], storageClass: string): StorageClass | undefined =>
+  classes.find(({ name }) => name === storageClass) ?? classes.find(({ name }) => name === STANDARD)
+
+/** Whether the kinds of drives matter. If not, repair, rebalancing and the metadata mirror treat all drives alike. */
+export const usesKinds = (classes: readonly ClassLayout[]): boolean => classes.some(({ kind }) => kind !== null)
+
 /** Such as `8+3 on hdd, small objects on ssd`. */
 export const layoutText = ({ kind, code, smallOnSsd }: ClassLayout): string =>
   `${code === null ? 'the default code' : `${code.k}+${code.m}`} on ${kind ?? 'all drives'}` +

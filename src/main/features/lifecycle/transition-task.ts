@@ -1,0 +1,152 @@
+/**
+ * Moves objects and versions to the storage classes that the lifecycle rules of their bucket name. It is a task of its
+ * own, because moving takes much longer than deleting, which must not wait for it.
+ */
+import {
+  daysAgoMs,
+  dueClasses,
+  transitionFilter,
+  type LifecycleRule,
+  type NoncurrentAge,
+} from '../../../shared/s3/lifecycle.ts'
+import { STORAGE_CLASSES, type StorageClass } from '../../../shared/s3/storage-classes.ts'
+import type {
+  DatabaseIdentity,
+  ExpiringObject,
+  ExpiringVersion,
+  LifecyclePlace,
+  MetadataPart,
+  OldRows,
+} from '../../metadata/contract.ts'
+import type { ObjectStore, TransitionRequest } from '../../objects/contract.ts'
+import { count, type BackgroundTask } from '../../tasks/background.ts'
+import { withoutUnreplicated, type ReplicationMetadata } from '../replication/unreplicated.ts'
+import { bucketPasses, type PageWork, type PassOptions } from './passes.ts'
+
+const PAGE_ROWS = 1000
+const CONCURRENCY = 4
+/** After a page with nothing to move, the task pauses this many times as long as the page took. */
+const REST = 4
+
+export interface TransitionOptions extends PassOptions {
+  metadata: PassOptions['metadata'] &
+    MetadataPart<{ lifecycle: 'objects' | 'versions'; database: 'identity' }> &
+    ReplicationMetadata
+  store: Pick<ObjectStore, 'of' | 'knownClasses'>
+  pace: TransitionRequest['pace']
+  /** The rows per database query. @default PAGE_ROWS */
+  pageRows?: number
+}
+
+export function transitions(options: TransitionOptions): BackgroundTask {
+  const { store } = options
+  let hasMoved = false
+  const task = bucketPasses(options, {
+    name: 'lifecycle transitions',
+    kind: 'transitions',
+    version: () =>
+      ` ${store
+        .knownClasses()
+        .map(({ definedMs }) => definedMs)
+        .join()}`,
+    async page(work) {
+      const { rows, next } = await duePage(options, work)
+      hasMoved = rows.length > 0
+      return (await moveAll(options, work, rows)) ? next : 'waits'
+    },
+  })
+  return {
+    ...task,
+    get rest() {
+      return hasMoved ? 0 : REST
+    },
+  }
+}
+
+const rulesOf = ({ bucket }: PageWork): LifecycleRule[] =>
+  (bucket.configuration.lifecycle ?? []).filter(({ enabled }) => enabled)
+
+/** Lets the database select the rows of one page that may be due. `targetOf` decides. */
+async function duePage(
+  { metadata, store, dayMs, pageRows = PAGE_ROWS }: TransitionOptions,
+  work: PageWork,
+): Promise<{ rows: (ExpiringObject | ExpiringVersion)[]; next: LifecyclePlace | null }> {
+  const { bucket, place, nowMs } = work
+  const classes = new Map<string, StorageClass>(store.knownClasses().map((one) => [one.name, one]))
+  const isCurrent = place.table === 'objects'
+  const wanted = rulesOf(work).flatMap((rule) =>
+    ((isCurrent ? rule.transitions : rule.noncurrentTransitions) ?? []).flatMap((transition): OldRows[] => {
+      const { days, dateMs = Infinity, storageClass } = transition
+      const toClass = classes.get(storageClass)
+      if (toClass === undefined || (days === undefined && dateMs > nowMs)) return []
+      const beforeMs = days === undefined ? nowMs : daysAgoMs(days, nowMs, dayMs)
+      return [{ filter: transitionFilter(rule.filter), beforeMs, toClass }]
+    }),
+  )
+  const { rows, next } = await (isCurrent
+    ? metadata.lifecycle.objects(bucket.id, wanted, place.key, pageRows)
+    : metadata.lifecycle.versions(bucket.id, wanted, place, pageRows))
+  return {
+    rows,
+    next: next === null ? (isCurrent ? { table: 'versions', key: '' } : null) : { ...next, table: place.table },
+  }
+}
+
+/** Returns false if some rows must wait for the drives of their class. Rows that fail are left to the next pass. */
+async function moveAll(options: TransitionOptions, work: PageWork, due: readonly ExpiringObject[]): Promise<boolean> {
+  if (due.length === 0) return true
+  const { metadata, logger } = options
+  const { bucket, progress, signal } = work
+  const under = await metadata.database.identity()
+  const rows = await withoutUnreplicated(metadata, bucket, due)
+  if (rows.length < due.length) count(progress, 'not replicated', due.length - rows.length)
+  let isDone = true
+  const queue = rows.values()
+  const worker = async (): Promise<void> => {
+    for (const row of queue) {
+      if (signal.aborted || !isDone) return
+      try {
+        if (!(await move(options, work, row, under))) isDone = false
+      } catch (error) {
+        count(progress, 'failed')
+        logger.warn(
+          { err: error, bucket: bucket.name, key: row.key },
+          'an object could not be moved to another storage class, trying again in the next pass',
+        )
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker))
+  return isDone
+}
+
+/** Returns false if the row must wait. */
+async function move(
+  { metadata, store, pace, dayMs }: TransitionOptions,
+  work: PageWork,
+  row: ExpiringObject | ExpiringVersion,
+  under: DatabaseIdentity,
+): Promise<boolean> {
+  const { bucket, nowMs, progress, signal } = work
+  const { key, versionId, revision } = row
+  const record = await (versionId === undefined
+    ? metadata.objects.head(bucket.id, key)
+    : metadata.versions.head(bucket.id, key, versionId))
+  if (record === null || 'deleteMarker' in record) return true
+  const age: NoncurrentAge | null = 'noncurrentSinceMs' in row ? row : null
+  const due = dueClasses(rulesOf(work), record, age, nowMs, dayMs)
+  // The classes come in the order of STORAGE_CLASSES, and the last one wins.
+  const target = store.knownClasses().findLast(({ name }) => due.has(name))
+  if (target === undefined || STORAGE_CLASSES.indexOf(target.name) < STORAGE_CLASSES.indexOf(record.storageClass))
+    return true
+  if (!target.isOnKind) {
+    progress.now = `${bucket.name} waits for ${target.kind} drives that can take ${target.name}`
+    return false
+  }
+  const name = { key, revision, ...(versionId !== undefined && { versionId }) }
+  const request = { bucket, row: name, record, storageClass: target.name, under, pace, signal }
+  const isMoved = await store.of(bucket).transitionObject(request)
+  count(progress, !isMoved ? 'changed' : age === null ? 'objects' : 'versions')
+  if (isMoved) count(progress, 'bytes', record.size)
+  return true
+}
