@@ -171,7 +171,7 @@ export const PG_SEAL_BYTES = 64 * GIB
  * when it holds at least the capacity of all drives divided by this number (`fullGroupBytes`).
  */
 export const MAX_FULL_GROUPS = 400_000
-export const MAX_DRIVES_PER_NODE = 16
+export const MAX_DRIVES_PER_NODE = 128
 
 /** The most rows in one batch of metadata writes, which Postgres commits together. */
 export const MAX_BATCH_ROWS = 4000

@@ -146,7 +146,7 @@ const homes: Record<string, string[]> = {
   commander: ['src/main/cli/'],
   '@grpc/grpc-js': ['src/main/grpc/', 'src/main/cli/cluster/grpc-client.ts'],
   jose: ['src/main/grpc/', 'src/main/s3/bearer-token.ts', 'src/main/directory/iam/'],
-  'prom-client': ['src/main/observability/', 'src/main/node/metrics.ts'],
+  'prom-client': ['src/main/observability/', 'src/main/node/metrics.ts', 'src/main/node/space/space-metrics.ts'],
   // Loaded only if there is a collector.
   '@opentelemetry/api': ['src/main/observability/span-exporter-thread.ts'],
   '@opentelemetry/exporter-trace-otlp-proto': ['src/main/observability/span-exporter-thread.ts'],

@@ -1,13 +1,13 @@
 /** The `anvil admin drive set-kind` command. */
 import { resolve } from 'node:path'
 import { Argument, type Command } from 'commander'
-import { type DriveId, isId128 } from '../../../shared/ids.ts'
-import { DRIVE_KINDS, type DriveKind } from '../../../shared/s3/storage-classes.ts'
-import { setDriveKind } from '../../admin/drive-kinds.ts'
-import { knownDriveAt } from '../../admin/host-drives.ts'
-import { operatorName } from '../operator.ts'
-import { withNames } from './named.ts'
-import { withMetadata } from './region-metadata.ts'
+import { type DriveId, isId128 } from '../../../../shared/ids.ts'
+import { DRIVE_KINDS, type DriveKind } from '../../../../shared/s3/storage-classes.ts'
+import { setDriveKind } from '../../../admin/drive-kinds.ts'
+import { knownDriveAt } from '../../../admin/host-drives.ts'
+import { operatorName } from '../../operator.ts'
+import { withNames } from '../named.ts'
+import { withMetadata } from '../region-metadata.ts'
 
 export function addDriveKindCommand(drive: Command): void {
   drive

@@ -1,14 +1,14 @@
 /** The `anvil admin class` commands. */
 import { Option, type Command } from 'commander'
-import { AdminError } from '../../../shared/admin-error.ts'
-import { formatBytes } from '../../../shared/amounts.ts'
+import { AdminError } from '../../../../shared/admin-error.ts'
+import { formatBytes } from '../../../../shared/amounts.ts'
 import {
   DRIVE_KINDS,
   layoutText,
   STANDARD,
   type ClassLayout,
   type DriveKind,
-} from '../../../shared/s3/storage-classes.ts'
+} from '../../../../shared/s3/storage-classes.ts'
 import {
   changedLayout,
   defineClass,
@@ -19,12 +19,12 @@ import {
   requireClassName,
   requireValidLayout,
   type ClassRegion,
-} from '../../admin/classes.ts'
-import { erasureCode } from '../../config/values.ts'
-import { operatorName } from '../operator.ts'
-import { printJson, printLine, printRows } from '../output.ts'
-import { withDatabases, withDirectory, type AdminDatabases } from './databases.ts'
-import { withRegion } from './region-metadata.ts'
+} from '../../../admin/classes.ts'
+import { erasureCode } from '../../../config/values.ts'
+import { operatorName } from '../../operator.ts'
+import { printJson, printLine, printRows } from '../../output.ts'
+import { withDatabases, withDirectory, type AdminDatabases } from '../databases.ts'
+import { withRegion } from '../region-metadata.ts'
 
 interface SetOptions {
   kind?: DriveKind | 'any'
