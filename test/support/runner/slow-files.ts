@@ -112,6 +112,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/snapshots.test.ts',
   'test/e2e/space.test.ts',
   'test/e2e/start-waits.test.ts',
+  'test/e2e/storage-classes.test.ts',
   'test/e2e/stored-page.test.ts',
   'test/e2e/tenants.test.ts',
   'test/e2e/traces.test.ts',
