@@ -22,6 +22,8 @@ export interface AnvilSettings {
   /** @default clients use no TLS */
   certificate?: Certificate | undefined
   hasSlowDrives?: boolean
+  /** With `hasSlowDrives`, so many drives have no limit. @default 0 */
+  fastDrives?: number
   /** With this, the node has a Postgres of its own, and each round trip takes that much longer. */
   databaseDelayMs?: number | undefined
 }
@@ -54,7 +56,7 @@ export async function startAnvil(settings: AnvilSettings, env: Record<string, st
   })
   if (checkout === undefined && node.env['REGIONAL_DATABASE_URL'] === undefined)
     await createEmbeddedPostgres(node.stateDir)
-  const slowDrives = hasSlowDrives === true ? slowDrivesOn(node.drives) : []
+  const slowDrives = hasSlowDrives === true ? slowDrivesOn(node.drives, settings.fastDrives) : []
   node.launch()
   // `untilReady` cannot ask a node that uses TLS.
   if (certificate === undefined) await node.untilReady(START_MS)

@@ -69,6 +69,13 @@ export const SLOW_DRIVE_LOADS: readonly NamedLoad[] = [
   unsigned('parts', 8 * MIB, 10, null),
 ]
 
+export const SMALL_LOADS: readonly NamedLoad[] = [
+  plain('PUT', 4 * KIB, 16, null),
+  plain('PUT', 64 * KIB, 1, null),
+  plain('PUT', 64 * KIB, 16, null),
+  plain('GET', 64 * KIB, 16, null),
+]
+
 export const DISTANT_DATABASE_LOADS: readonly NamedLoad[] = [
   unsigned('parts', 64 * KIB, 16, null),
   unsigned('one key', 16 * KIB, 16, null),

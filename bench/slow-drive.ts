@@ -62,11 +62,11 @@ export class SlowDrive {
   }
 }
 
-/** Mounts a drive of SLOW_DRIVE_IOPS on each folder. */
-export const slowDrivesOn = (folders: readonly string[]): SlowDrive[] =>
-  folders.map((folder) => {
+/** Mounts a drive of SLOW_DRIVE_IOPS on each folder. @param fast so many of the first drives get no limit */
+export const slowDrivesOn = (folders: readonly string[], fast = 0): SlowDrive[] =>
+  folders.map((folder, i) => {
     const drive = new SlowDrive(folder, SLOW_DRIVE_BYTES)
-    drive.limit('iops', SLOW_DRIVE_IOPS)
+    if (i >= fast) drive.limit('iops', SLOW_DRIVE_IOPS)
     return drive
   })
 
