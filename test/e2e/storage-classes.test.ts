@@ -87,14 +87,21 @@ test('the status suggests a code, and one command adopts it without a rewrite', 
   )
   await until(
     'the size of the group',
-    async () => (await node.sql('SELECT FROM placement_group_sizes WHERE bytes = $1', [DATA.length])).length > 0,
+    async () =>
+      (
+        await node.sql(
+          `SELECT FROM placement_group_sizes AS s
+      WHERE bytes = (SELECT sum(size) FROM blobs WHERE pg_id = s.pg_id HAVING bool_or(size = $1))`,
+          [DATA.length],
+        )
+      ).length > 0,
     { timeoutMs: 60_000 },
   )
 
   const said = await follow(blockWith('docs/operate/storage-classes.md', '--dry-run'))
   assert.match(
     said,
-    /a rewrite would move about [\d.]+ [KM]iB[^]*new objects of STANDARD get 8\+3 on all drives\n.*--rewrite/,
+    /a rewrite would move about 293 KiB[^]*new objects of STANDARD get 8\+3 on all drives\n.*--rewrite/,
   )
   assert.partialDeepStrictEqual((await cluster()).redundancy, { code: '8+3', betterCode: '', objectsBelowFull: 0 })
 })
@@ -123,7 +130,7 @@ test('objects, old data and the log of the metadata go to the drives of their cl
   await s3.send(new PutObjectCommand({ Bucket: 'archive', Key: 'small', Body: DATA.subarray(0, 20_000) }))
   assert.deepEqual(await Promise.all(['README.md', 'new', 'large'].map(placeOf)), ['8+3 hdd', '4+2 ssd', '8+3 hdd'])
   // A host whose disk is more than 80 % full gets no full copies.
-  const [{ freeBytes, totalBytes }] = (await status(node)).driveStats as [{ freeBytes: number; totalBytes: number }]
+  const { freeBytes, totalBytes } = (await status(node)).driveStats[0]!
   assert.equal(await placeOf('small'), freeBytes < totalBytes * 0.2 ? '8+3 hdd' : '1+3 ssd')
   assert.equal((await s3.send(new HeadObjectCommand({ Bucket: 'archive', Key: 'large' }))).StorageClass, 'STANDARD_IA')
   await untilStatus(node, 'old data and the log on SSDs', async ({ drives, metadataCopies }) => {

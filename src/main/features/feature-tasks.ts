@@ -9,7 +9,7 @@ import type { Importer } from './imports/contract.ts'
 import { bucketImports } from './imports/task.ts'
 import { inventories } from './inventories/task.ts'
 import { lifecycle } from './lifecycle/task.ts'
-import { transitions } from './lifecycle/transition-task.ts'
+import { transitions, type TransitionOptions } from './lifecycle/transition-task.ts'
 import { abandonedFeeds } from './listening/task.ts'
 import { senderTo } from './notifications/sender.ts'
 import { delivery } from './notifications/task.ts'
@@ -27,6 +27,11 @@ export interface FeatureStores {
   store: ObjectStore
   importer: Importer
   replicaTargets: ReplicaTargets
+}
+
+export interface FeatureContext extends TaskContext, Pick<TransitionOptions, 'usualCode'> {
+  /** The bytes that this host writes for background work, which share one rate. */
+  written: WrittenAhead
 }
 
 export interface FeatureSettings {
@@ -54,11 +59,7 @@ export interface FeatureTasks {
   warnings(): string[]
 }
 
-export function featureTasks(
-  context: TaskContext & { written: WrittenAhead },
-  stores: FeatureStores,
-  settings: FeatureSettings,
-): FeatureTasks {
+export function featureTasks(context: FeatureContext, stores: FeatureStores, settings: FeatureSettings): FeatureTasks {
   const { region, database, metadata, cluster, logger, journal } = context
   const { directory, store, importer, replicaTargets } = stores
   const { notificationTargets: targets, notificationsKept: limit, lifecycleDayMs: dayMs } = settings
@@ -84,7 +85,11 @@ export function featureTasks(
     tasks: {
       scheduled: [
         underLease(context, lifecycle(ruled)),
-        underLease(context, transitions({ ...ruled, store, pace }), () => store.knownClasses().length > 0),
+        underLease(
+          context,
+          transitions({ ...ruled, store, pace, usualCode: context.usualCode }),
+          () => store.knownClasses().length > 0,
+        ),
         underLease(context, inventories({ metadata, directory: ownBuckets, store, region, logger, dayMs })),
       ],
       otherStores: [

@@ -2,6 +2,7 @@
 import { databaseOf, type DriveId, type PgId } from '../../shared/ids.ts'
 import type { Damage, Native } from '../../shared/native.ts'
 import type { Directory } from '../directory/contract.ts'
+import type { PlacementPlan } from '../placement/erasure-code.ts'
 import type { PlacementGroups } from '../placement/groups.ts'
 import { type BackgroundTask, type BackgroundWork, pauseAmong, type TaskStatus } from '../tasks/background.ts'
 import { underLease, type TaskContext } from '../tasks/context.ts'
@@ -24,6 +25,7 @@ import { MoveFigures, type MovingData } from './moves/move-figures.ts'
 import { type MoveOptions, moveShards, shardMoves } from './moves/moves.ts'
 import { rebalancing } from './moves/rebalancing.ts'
 import { reencoding } from './moves/reencoding.ts'
+import { DriveSituations } from './repair/drive-situation.ts'
 import { compaction, scrubbing, type Scrubbing } from './repair/drive-upkeep.ts'
 import { missingShardSearch, type MissingShardSearch } from './repair/missing-shards.ts'
 import { repairProgress } from './repair/repair-progress.ts'
@@ -120,6 +122,8 @@ export interface Maintenance {
   problems(): { room: string[]; restored: string[]; paused: string[] }
   /** If the removal is paused, looks whether it still has to be. */
   reviewPause(): Promise<void>
+  /** The code that a storage class would get if all temporarily absent drives were back. */
+  usualCode(storageClass: string): Promise<PlacementPlan | null>
   /** Call this for each damaged shard of this database that is found. */
   damaged(one: Damage): void
   /** Call this when a drive has come online. Work that waits for it starts now. */
@@ -153,6 +157,8 @@ export function createMaintenance(
     pace,
   })
   const moves = moveTasks(context, hooks, settings, pace)
+  const situations = new DriveSituations({ metadata, groups, cluster, delayMs: settings.repairDelayMs })
+  const usualSlots = remembered(STATES_TTL_MS, () => situations.usualSlots())
   const hurry = (task: Scrubbing | MissingShardSearch): void => {
     task.hurry()
     work.wake(task.name)
@@ -200,6 +206,7 @@ export function createMaintenance(
     async reviewPause() {
       if (guard.reason !== '' && drives().length > 0) await guard.database()
     },
+    usualCode: async (storageClass) => (await usualSlots()).of(storageClass).plan,
     damaged: (one) => damage.add(one),
     driveOnline() {
       repair.retryAll()

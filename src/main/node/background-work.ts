@@ -55,7 +55,7 @@ export function databaseWork(options: DatabaseWorkOptions): DatabaseWork {
   const { metadata, cluster, logger } = context
   const work = new BackgroundWork(logger, () => cluster.nodes().length, news)
   const maintenance = createMaintenance({ ...context, work }, hooks, settings)
-  const features = featureTasks(context, stores, settings)
+  const features = featureTasks({ ...context, usualCode: (name) => maintenance.usualCode(name) }, stores, settings)
   // The tasks start in this order, and operators see them in this order.
   const tasks = [
     ...maintenance.tasks.shards,

@@ -5,6 +5,7 @@
 import { AnvilError } from '../../shared/errors.ts'
 import type { VersionId } from '../../shared/ids.ts'
 import { MAX_BLOB_BYTES, MAX_PARTS } from '../../shared/limits.ts'
+import { definitionFor, STANDARD } from '../../shared/s3/storage-classes.ts'
 import { checkWriteCondition } from '../../shared/s3/write-condition.ts'
 import type { Encryption, ObjectMetadata, ObjectRecord, PutOutcome } from '../metadata/contract.ts'
 import { DEFAULT_CHECKSUM } from './assemble.ts'
@@ -188,8 +189,7 @@ export class ObjectCopier {
   /** Whether the copy can share the stored bytes of the source, so that no bytes need to be written. */
   #canShare(request: CopyObjectRequest, record: ObjectRecord): boolean {
     if (request.source.bucket.id !== request.bucket.id) return false
-    const { slots } = this.#options.groups
-    if (record.body.kind !== 'inline' && slots.of(record.storageClass) !== slots.of(classOfCopy(request))) return false
+    if (record.body.kind !== 'inline' && !this.#liesWith(record, classOfCopy(request))) return false
     // An object with the maximum number of parts accepts no more appends. Rewrite its bytes as one part, so that
     // clients can append to the copy, as on S3.
     if (record.body.kind === 'parts' && record.body.partCount >= MAX_PARTS && record.size <= MAX_BLOB_BYTES)
@@ -206,6 +206,13 @@ export class ObjectCopier {
       record.encryption.kind !== 'c' &&
       record.encryption.kind !== 'kms'
     )
+  }
+
+  /** Whether an object surely lies where this class goes. One that is older than its class may lie with STANDARD. */
+  #liesWith(record: ObjectRecord, storageClass: string): boolean {
+    const { classes } = this.#options.groups.slots.input
+    const [own, wanted] = [definitionFor(classes, record.storageClass), definitionFor(classes, storageClass)]
+    return own === wanted && (own === undefined || own.name === STANDARD || record.modifiedMs >= own.definedMs)
   }
 
   async #copyBytes(
@@ -340,7 +347,7 @@ function checkCopyable(request: CopyObjectRequest, record: ObjectRecord): void {
 }
 
 const classOfCopy = ({ replace, storageClass, bucket }: CopyObjectRequest): string =>
-  replace?.storageClass ?? storageClass ?? bucket.configuration.storageClass ?? 'STANDARD'
+  replace?.storageClass ?? storageClass ?? bucket.configuration.storageClass ?? STANDARD
 
 function copiedRecord(
   request: CopyObjectRequest,

@@ -216,11 +216,10 @@ export class AnvilObjectStore implements ObjectStore {
   }
 
   knownClasses(): ReturnType<ObjectStore['knownClasses']> {
-    const { slots } = this.#options.groups
-    return slots.input.classes.map((one) => ({ ...one, isOnKind: slots.of(one.name).isOnKind }))
+    return this.#options.groups.slots.input.classes
   }
 
-  transitionObject(request: TransitionRequest): Promise<boolean> {
+  transitionObject(request: TransitionRequest): ReturnType<ObjectStore['transitionObject']> {
     return transitionObject(this.#options, request)
   }
 

@@ -7,11 +7,12 @@
 import { AnvilError, assert } from '../../shared/errors.ts'
 import type { BlobId } from '../../shared/ids.ts'
 import type { BlobChange, BlobRow, MovingRow } from '../metadata/contract.ts'
+import { protectsLike } from '../placement/class-plan.ts'
 import { reencodeBlob } from '../placement/reencode-blob.ts'
 import { BlobRangeSource } from './body-source.ts'
 import { openBody, unspecifiedBody } from './body-writer.ts'
 import { isRefusal } from './commit-sealed.ts'
-import type { TransitionRequest } from './contract.ts'
+import type { TransitionOutcome, TransitionRequest } from './contract.ts'
 import { openDataKey } from './encryption.ts'
 import type { MultipartOptions } from './multipart.ts'
 
@@ -19,25 +20,29 @@ const PARTS_PAGE = 1000
 /** A blob is tried again if its new group was closed, or if repair or a copy has changed its row meanwhile. */
 const MAX_ATTEMPTS = 3
 
-/** Returns false if the object has changed meanwhile, or if `signal` has ended the work. */
-export async function transitionObject(options: MultipartOptions, request: TransitionRequest): Promise<boolean> {
+const outcomeOf = (isDone: boolean): TransitionOutcome => (isDone ? 'moved' : 'changed')
+
+export async function transitionObject(
+  options: MultipartOptions,
+  request: TransitionRequest,
+): Promise<TransitionOutcome> {
   const { transitions, parts } = options.metadata
-  const { bucket, record, storageClass, signal } = request
+  const { bucket, record, storageClass } = request
   const { body } = record
   const row: MovingRow = { ...request.row, bucketId: bucket.id }
-  if (body.kind === 'inline') return transitions.setClass(row, storageClass)
+  if (body.kind === 'inline') return outcomeOf(await transitions.setClass(row, storageClass))
   if (body.kind === 'blob') return moveBlob(options, request, row, body.blob.blobId, { storageClass })
   const own = await transitions.ownParts(row)
-  if (own === null) return false
+  if (own === null) return 'changed'
   row.revision = own.revision
   for (let after = 0; ;) {
     const page = await parts.list(bucket.id, own.uploadId, after, PARTS_PAGE)
     for (const { partNumber, body: part } of page) {
-      if (signal.aborted) return false
-      if (part.kind === 'blob' && !(await moveBlob(options, request, row, part.blob.blobId, { partNumber })))
-        return false
+      const outcome =
+        part.kind === 'blob' ? await moveBlob(options, request, row, part.blob.blobId, { partNumber }) : 'moved'
+      if (outcome !== 'moved') return outcome
     }
-    if (page.length < PARTS_PAGE) return transitions.setClass(row, storageClass)
+    if (page.length < PARTS_PAGE) return outcomeOf(await transitions.setClass(row, storageClass))
     after = page.at(-1)!.partNumber
   }
 }
@@ -50,33 +55,41 @@ async function moveBlob(
   row: MovingRow,
   blobId: BlobId,
   of: BlobChange['of'],
-): Promise<boolean> {
+): Promise<TransitionOutcome> {
   const { metadata, groups } = options
-  const { storageClass, pace, under } = request
+  const { storageClass, pace, under, signal } = request
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const from = await metadata.blobs.get(row.bucketId, blobId)
-    if (from === null || from.references === 0) return false
+    if (from === null || from.references === 0) return 'changed'
     if ((await groups.ensure(from.pgId)).storageClass === storageClass)
-      return 'partNumber' in of || metadata.transitions.setClass(row, storageClass)
+      return outcomeOf('partNumber' in of || (await metadata.transitions.setClass(row, storageClass)))
+    // An upload must take the drives that are there. A transition can wait until they protect the blob as usual.
+    const usual = await request.usualCode(storageClass)
+    const mayWrite = (): boolean => {
+      const { name, plan, isOnKind, parity } = groups.slots.of(storageClass)
+      if (signal.aborted || name !== storageClass || !isOnKind || plan === null || usual === null) return false
+      return protectsLike(plan, { ...usual, m: Math.min(usual.m, parity) })
+    }
+    if (!mayWrite()) return 'waits'
     const commit: Commit = (to, missing) => metadata.transitions.changeBlob(row, { from, to, missing, of, under })
-    if (from.references > 1) return copyBlob(options, request, from, commit)
+    if (from.references > 1) return copyBlob(options, request, from, { mayWrite, commit })
     let outcome = 'refused' as 'refused' | 'changed'
     const isMoved = await reencodeBlob({ ...options, pace }, from, {
       storageClass,
+      allowsCopies: true,
       work: 'planned',
-      admits: (group) => group.storageClass === storageClass,
+      admits: mayWrite,
       async commit(pgId, missing) {
         try {
-          if (await commit({ ...from, pgId }, missing)) return 'moved'
-          return (outcome = 'changed')
+          return (await commit({ ...from, pgId }, missing)) ? 'moved' : (outcome = 'changed')
         } catch (error) {
           if (!isRefusal(error)) throw error
           return 'refused'
         }
       },
     })
-    if (isMoved) return true
-    if (outcome === 'changed' && (await isUnchanged(options, from))) return false
+    if (isMoved) return 'moved'
+    if (outcome === 'changed' && (await isUnchanged(options, from))) return 'changed'
   }
   throw new AnvilError('MetadataUnavailable', `no placement group of ${storageClass} has taken blob ${blobId}`)
 }
@@ -91,10 +104,11 @@ async function copyBlob(
   options: MultipartOptions,
   { bucket, record: { encryption }, storageClass, pace }: TransitionRequest,
   from: BlobRow,
-  commit: Commit,
-): Promise<boolean> {
+  { mayWrite, commit }: { mayWrite: () => boolean; commit: Commit },
+): Promise<TransitionOutcome> {
   const { k, m } = options.groups.slots.of(storageClass).plan ?? { k: 1, m: 0 }
   await pace.take((from.size * (k + m)) / k, 'planned')
+  if (!mayWrite()) return 'waits'
   const dataKey = openDataKey(bucket, encryption, null, options.keys)
   const target = { bucketId: bucket.id, dataKey, encryption: encryption.kind, storageClass }
   const writer = await openBody(options, target, unspecifiedBody(from.size, null))
@@ -104,8 +118,8 @@ async function copyBlob(
     writer.abort()
     throw error
   }
-  return writer.commit(({ body, missing }) => {
+  return writer.commit(async ({ body, missing }) => {
     assert(body.kind === 'blob', 'the copy of a blob is too large for a row')
-    return commit(body.blob, missing)
+    return outcomeOf(await commit(body.blob, missing))
   })
 }

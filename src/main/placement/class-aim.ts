@@ -2,11 +2,11 @@
  * What a placement group should be like under the storage classes of its region. Pure.
  *
  * A group follows the definition of its class if it was opened under that definition, or if an operator has asked for a
- * rewrite. Any other group keeps its code and its kinds of drives, and is only protected as if there were no classes
- * (rule `old-data-stays`).
+ * rewrite. Any other group keeps its code and its kinds of drives, as long as it survives as many losses as it would without
+ * classes (rule `old-data-stays`).
  */
 import { STANDARD, usesKinds, type DriveKind, type StorageClass } from '../../shared/s3/storage-classes.ts'
-import { isNarrower, type ErasureCode } from './erasure-code.ts'
+import type { ErasureCode } from './erasure-code.ts'
 import type { PlacementDrive } from './failure-domains.ts'
 import { leastSurvived, type LossesSurvived } from './losses-survived.ts'
 
@@ -21,6 +21,9 @@ export interface ClassSituation extends NewGroups {
   definition: StorageClass
   /** Whether new groups get the kind and the code of the definition. */
   isCarried: boolean
+  isOnKind: boolean
+  /** The parity shards that the definition asks for. */
+  parity: number
 }
 
 /** Its `NewGroups` are what new groups would get without any definition of a class. */
@@ -50,12 +53,35 @@ export const targetOf = (group: GroupOfClass, situation: ClassSituations): NewGr
 /** The group is re-encoded if it falls short of this. */
 export function aimOf(group: GroupOfClass, situation: ClassSituations): NewGroups {
   const own = classOf(group, situation)
-  if (own === undefined || follows(group, own.definition)) return own ?? situation
-  return {
-    code: narrowerOf(own.code, situation.code),
-    settledCode: narrowerOf(own.settledCode, situation.settledCode),
-    fresh: leastSurvived([own.fresh, situation.fresh]),
+  if (own === undefined)
+    return (group.storageClass ?? STANDARD) === STANDARD ? situation : onlyParity(situation, Infinity)
+  if (!follows(group, own.definition)) {
+    const least = (one: ErasureCode | null, other: ErasureCode | null): ErasureCode | null =>
+      one && other && { k: 1, m: Math.min(one.m, other.m) }
+    return {
+      code: least(own.code, situation.code),
+      settledCode: least(own.settledCode, situation.settledCode),
+      fresh: leastSurvived([own.fresh, situation.fresh]),
+    }
   }
+  if (own.isOnKind) return own
+  // All drives together may allow more than the kind ever did. A group that left the kind for that would free it, and
+  // would then be moved back.
+  const { fresh, parity } = own
+  return {
+    ...onlyParity(own, parity),
+    fresh: fresh && {
+      drives: Math.min(fresh.drives, parity),
+      nodes: Math.min(fresh.nodes, 1),
+      zones: Math.min(fresh.zones, 1),
+    },
+  }
+}
+
+/** With k = 1, a group falls short only if it has fewer parity shards. */
+function onlyParity({ code, settledCode, fresh }: NewGroups, most: number): NewGroups {
+  const reduced = (one: ErasureCode | null): ErasureCode | null => one && { k: 1, m: Math.min(one.m, most) }
+  return { code: reduced(code), settledCode: reduced(settledCode), fresh }
 }
 
 export const hasKinds = ({ classes }: Pick<ClassSituations, 'classes'>): boolean =>
@@ -80,9 +106,6 @@ export function hasOtherCode(group: GroupOfClass, situation: ClassSituations): b
   const code = carriedDefinition(group, situation)?.code ?? null
   return code !== null && group.fullCopies !== true && (group.k !== code.k || group.m !== code.m)
 }
-
-export const narrowerOf = (one: ErasureCode | null, other: ErasureCode | null): ErasureCode | null =>
-  one === null || other === null ? null : isNarrower(one, other) ? one : other
 
 /** The groups of a class that is not defined any more are re-encoded into those of STANDARD. */
 const classOf = ({ storageClass = STANDARD }: GroupOfClass, { classes }: ClassSituations): ClassSituation | undefined =>

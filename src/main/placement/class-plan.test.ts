@@ -7,6 +7,7 @@ import { chooseClassPlan, classObstacle } from './class-plan.ts'
 import { RegionSlots } from './class-slots.ts'
 import { chooseErasureCode, type PlacementDrive } from './erasure-code.ts'
 import { lossesSurvived } from './losses-survived.ts'
+import { remedyFor, type DriveSituation } from './remedy.ts'
 
 /** Each host as its number of SSDs and of spinning disks. */
 const cluster = (...hosts: (readonly [number, number])[]): PlacementDrive[] =>
@@ -97,4 +98,29 @@ test('a group is wanted only by its own class, also if another class has the sam
   assert.ok(shapes.every((group) => slots.wants(group)))
   const after = slotsOf(drives, defined('STANDARD', WIDE), defined('STANDARD_IA', WIDE))
   assert.ok(shapes.every((group) => !after.wants(group)))
+})
+
+test('full SSDs keep their groups, and what went to disks meanwhile comes back without needless moves', () => {
+  const drives = same(1, 4, 12)
+  const definition = defined('STANDARD', { ...FAST, code: null })
+  const situationWith = (placeable: PlacementDrive[]): DriveSituation => {
+    const slots = slotsOf(placeable, definition)
+    const { plan: code, survived: fresh, isCarried, isOnKind, parity } = slots.of('STANDARD')
+    return {
+      placeable,
+      known: new Map(drives.map((drive) => [drive.driveId, drive])),
+      gone: new Set(),
+      lost: new Set(),
+      drained: new Map(),
+      whole: true,
+      code: slots.plain.plan,
+      settledCode: slots.plain.plan,
+      fresh: slots.plain.survived,
+      classes: new Map([['STANDARD', { definition, code, settledCode: code, fresh, isCarried, isOnKind, parity }]]),
+    }
+  }
+  const groupOn = (some: PlacementDrive[]) => ({ id: 1, ...slotsOf(some, definition).of('STANDARD').shapes(false)[0]! })
+  const disks = drives.filter(({ kind }) => kind === 'hdd')
+  assert.deepEqual(remedyFor(groupOn(drives), situationWith(disks)), { kind: 'none' })
+  assert.deepEqual(remedyFor(groupOn(disks), situationWith(drives)), { kind: 're-encode' })
 })

@@ -41,11 +41,18 @@ export function chooseClassPlan(
   if (kind === null || onAll === null) return result(drives, onAll, true)
   const ofKind = drives.filter((drive) => drive.kind === kind)
   const onKind = planOn(ofKind)
-  const parity = Math.min(onAll.m, code?.m ?? (defaultCode === 'auto' ? AUTO_PARITY : defaultCode.m))
-  return onKind !== null && onKind.m >= parity && DOMAINS.indexOf(onKind.keeps) >= DOMAINS.indexOf(onAll.keeps)
+  const parity = Math.min(onAll.m, wantedParity({ code }, defaultCode))
+  return onKind !== null && protectsLike(onKind, { ...onAll, m: parity })
     ? result(ofKind, onKind, true)
     : result(drives, onAll, false)
 }
+
+export const wantedParity = ({ code }: Pick<ClassLayout, 'code'>, defaultCode: 'auto' | ErasureCode): number =>
+  code?.m ?? (defaultCode === 'auto' ? AUTO_PARITY : defaultCode.m)
+
+/** Whether a plan survives as many lost drives as another one, and the loss of the same domain. */
+export const protectsLike = (one: PlacementPlan, other: PlacementPlan): boolean =>
+  one.m >= other.m && DOMAINS.indexOf(one.keeps) >= DOMAINS.indexOf(other.keeps)
 
 /** The widest code up to `code` that has all its parity shards. If none fits, `chooseErasureCode` finds a weaker one. */
 function withParityOf(drives: readonly PlacementDrive[], { k, m }: ErasureCode): PlacementPlan | null {
@@ -68,7 +75,7 @@ export function classObstacle(
   const ofKind = drives.filter((drive) => kind === null || drive.kind === kind)
   const noun = kind === null ? 'drive' : `${kind} drive`
   const usual = chooseErasureCode(drives, defaultCode)
-  const { k, m } = code ?? { k: 1, m: Math.min(usual?.m ?? 0, defaultCode === 'auto' ? AUTO_PARITY : defaultCode.m) }
+  const { k, m } = code ?? { k: 1, m: Math.min(usual?.m ?? 0, wantedParity(layout, defaultCode)) }
   const what = code === null ? 'it' : `${k}+${m}`
   if (ofKind.length < k + m)
     return `${what} needs ${formatCount(k + m, noun)}, and ${ofKind.length} ${ofKind.length === 1 ? 'takes' : 'take'} new data`

@@ -6,7 +6,7 @@ import {
   type ClassLayout,
   type StorageClass,
 } from '../../shared/s3/storage-classes.ts'
-import { chooseClassPlan, classObstacle, type ClassPlan } from './class-plan.ts'
+import { chooseClassPlan, classObstacle, wantedParity, type ClassPlan } from './class-plan.ts'
 import { betterCode } from './code-options.ts'
 import type { ErasureCode, PlacementDrive, PlacementPlan } from './erasure-code.ts'
 import { leastSurvived, lossesSurvived, type LossesSurvived } from './losses-survived.ts'
@@ -23,15 +23,24 @@ export interface SlotsInput {
   turns: number
 }
 
+/** What depends only on the drives and the definitions. It takes long to compute in a large cluster. */
+interface Lasting extends ClassPlan {
+  hasCopiesOnSsd?: boolean
+  obstacle?: string
+  better?: { code: ErasureCode | null }
+}
+
 export class RegionSlots {
   readonly input: SlotsInput
   readonly #slots = new Map<ClassLayout, ClassSlots>()
-  readonly #plans: Map<ClassLayout, ClassPlan>
+  readonly #plans: Map<ClassLayout, Lasting>
 
-  /** @param before its plans are kept if the drives are the same, because they take long in a large cluster */
+  /** @param before its plans are kept if the drives and the classes are the same */
   constructor(input: SlotsInput, before?: RegionSlots) {
-    this.input = input
-    this.#plans = before?.input.drives === input.drives ? before.#plans : new Map<ClassLayout, ClassPlan>()
+    const basis = ({ classes, drives }: SlotsInput): string => JSON.stringify([classes, drives])
+    const isSame = before !== undefined && basis(before.input) === basis(input)
+    this.input = isSame ? { ...input, drives: before.input.drives, classes: before.input.classes } : input
+    this.#plans = isSame ? before.#plans : new Map<ClassLayout, Lasting>()
   }
 
   /** The slots that all blobs would have without any definition of a class. */
@@ -77,23 +86,25 @@ export class ClassSlots {
   /** null if no drive takes new shards. */
   readonly slots: Slots | null
   readonly layout: ClassLayout
-  readonly #drives: readonly PlacementDrive[]
+  /** The parity shards that the class asks for. */
+  readonly parity: number
+  readonly #lasting: Lasting
   readonly #input: SlotsInput
   /** For each lane, the slot that this node writes to. */
   readonly #own: readonly number[]
   #copies: { slots: Slots; own: readonly number[] } | null | undefined
   #survived: LossesSurvived | null | undefined
-  #obstacle: string | undefined
-  #better: { code: ErasureCode | null } | undefined
 
-  constructor(name: string, layout: ClassLayout, { drives, plan, isOnKind, isCarried }: ClassPlan, input: SlotsInput) {
+  constructor(name: string, layout: ClassLayout, lasting: Lasting, input: SlotsInput) {
+    const { drives, plan, isOnKind, isCarried } = lasting
     this.name = name
     this.plan = plan
     this.isOnKind = isOnKind
     this.isCarried = isCarried
     this.slots = plan === null ? null : new Slots(drives, plan, input.turns)
     this.layout = layout
-    this.#drives = drives
+    this.parity = wantedParity(layout, input.defaultCode)
+    this.#lasting = lasting
     this.#input = input
     this.#own = this.slots?.ofNode(input.nodeId) ?? []
   }
@@ -130,14 +141,15 @@ export class ClassSlots {
 
   /** Why the drives cannot carry the class now, or ''. */
   get obstacle(): string {
-    return (this.#obstacle ??= this.isCarried
+    return (this.#lasting.obstacle ??= this.isCarried
       ? ''
       : classObstacle(this.#input.drives, this.layout, this.#input.defaultCode))
   }
 
   /** A code that would fit the drives of the class better, or null. */
   get betterCode(): ErasureCode | null {
-    return (this.#better ??= { code: this.isCarried ? betterCode(this.#drives, this.plan!) : null }).code
+    return (this.#lasting.better ??= { code: this.isCarried ? betterCode(this.#lasting.drives, this.plan!) : null })
+      .code
   }
 
   wants(group: GroupShape): boolean {
@@ -158,13 +170,18 @@ export class ClassSlots {
     const ssds = this.#input.drives.filter(({ kind }) => kind === 'ssd')
     if (ssds.length <= m) return null
     const slots = new Slots(ssds, { k: Math.min(k, ssds.length - m), m, keeps: 'drive' }, this.#input.turns)
+    this.#lasting.hasCopiesOnSsd ??= this.#survivesAsMuch(slots)
+    return this.#lasting.hasCopiesOnSsd ? slots : null
+  }
+
+  #survivesAsMuch(slots: Slots): boolean {
     const sample = this.slots!.sample()
-    const wanted = this.#leastSurvived(k, sample)!
+    const wanted = this.#leastSurvived(this.plan!.k, sample)!
     const given = this.#leastSurvived(
       1,
       sample.map((_, slot) => slots.fullCopies(slot)),
     )!
-    return given.nodes >= wanted.nodes && given.zones >= wanted.zones ? slots : null
+    return given.nodes >= wanted.nodes && given.zones >= wanted.zones
   }
 
   #leastSurvived(k: number, groups: readonly (readonly string[])[]): LossesSurvived | null {

@@ -189,6 +189,11 @@ export class PlacementGroups {
     // In a nearly full region, refuse the upload if re-encoding needs the space to shrink full copies. With k = 1, the
     // erasure code is as large as full copies, so there is nothing to shrink.
     if (this.space.isNearlyFull && (this.code?.k ?? 1) > 1) await this.#reserve?.admitUpload()
+    return this.takeBySize(blobId, bytes, storageClass)
+  }
+
+  /** Like `take`, but a small blob gets a group of full copies if its drives have the space. */
+  async takeBySize(blobId: BlobId, bytes: number, storageClass: string): Promise<GroupLease> {
     const isSmall = bytes >= 0 && bytes <= (this.#options.fullCopies?.maxBytes ?? 0)
     const group =
       isSmall && this.usesFullCopies ? await this.#fullCopiesOf(this.slots.of(storageClass), blobId, bytes) : null

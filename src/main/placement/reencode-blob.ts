@@ -23,6 +23,8 @@ export interface BlobReencoding {
 
 export interface ReencodingSteps {
   storageClass: string
+  /** Whether a small blob becomes full copies, as in an upload. */
+  allowsCopies: boolean
   work: Work
   /** Whether the blob may go into this group. */
   admits(group: PlacementGroup): boolean
@@ -56,7 +58,7 @@ export async function reencodeBlob(
   const code = groups.slots.of(steps.storageClass).plan
   const bytes = code === null ? 0 : (row.size * (code.k + code.m)) / code.k
   const givesWay = await pace?.take(bytes, steps.work)
-  const { group, release } = await groups.take(blobId, steps.storageClass)
+  const { group, release } = await groups.takeBySize(blobId, steps.allowsCopies ? row.size : -1, steps.storageClass)
   try {
     if (group.id === pgId || !steps.admits(group)) return false
     const left = await native.reencodeBlob(storedBytes(row), group.id, givesWay)

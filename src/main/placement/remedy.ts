@@ -174,9 +174,11 @@ function withoutStrays(group: GroupInNeed, situation: DriveSituation, noRoom: bo
   const { fresh } = targetOf(group, situation)
   const now = strays.length === 0 ? null : protectionToKeep(group, situation)
   if (now === null || fresh === null) return { kind: 'none' }
-  for (const index of strays) {
+  const kind = kindFor(group, strays[0]!, situation)
+  const hasDrives = situation.placeable.filter((drive) => drive.kind === kind).length >= group.members.length
+  for (const index of hasDrives ? strays : []) {
     const to = newMember(group, index, situation)
-    if (to === null || situation.known.get(to)?.kind !== kindFor(group, index, situation)) continue
+    if (to === null || situation.known.get(to)?.kind !== kind) continue
     const moved = lossesSurvived(group.k, placesOf(group.members.with(index, to), situation))
     if (moved !== null && protectsAsWell(moved, now) && !survivesMore(fresh, moved)) return { kind: 'move', index, to }
   }

@@ -35,7 +35,9 @@ const MAX_FILE_BYTES = 4 * MIB
 export async function readProvisionFile(path: string, env: Environment): Promise<ProvisionFile> {
   const tree = parseTree(path, textAt(path))
   if (tree.kind === 'empty') throw mistake(tree, 'the file is empty. It needs the key tenants')
-  const { tenants, storageClasses = [] } = await fileForm(env).read(tree)
+  const read = await fileForm(env).read(tree)
+  if ((read.tenants ?? read.storageClasses) === undefined) throw mistake(tree, 'lacks the key tenants')
+  const { tenants = [], storageClasses = [] } = read
   const keys = tenants.flatMap(({ value }) => value.users ?? []).flatMap(({ value }) => value.keys ?? [])
   await requireUnique(
     'access key',
@@ -143,14 +145,11 @@ const tenantForm = (env: Environment) =>
   })
 
 const fileForm = (env: Environment) =>
-  fields(
-    {
-      $schema: about('Where an editor finds this schema. Anvil ignores it.', text),
-      storageClasses: about('Storage classes of the region by name, such as STANDARD_IA.', classesForm),
-      tenants: about(
-        'Tenants by name. A new deployment has the tenant `default`.',
-        named(requireName, mayBeEmpty(tenantForm(env))),
-      ),
-    },
-    ['tenants'],
-  )
+  fields({
+    $schema: about('Where an editor finds this schema. Anvil ignores it.', text),
+    storageClasses: about('Storage classes of the region by name, such as STANDARD_IA.', classesForm),
+    tenants: about(
+      'Tenants by name. A new deployment has the tenant `default`.',
+      named(requireName, mayBeEmpty(tenantForm(env))),
+    ),
+  })

@@ -42,6 +42,7 @@ async function settle() {
   await closeGroups(rig)
   return { shards, blobs }
 }
+const OLD_BYTES = 8 * 200_000 + 4 * 10_000
 const NOTHING = { shards: 0, blobs: 0 }
 const standard = async () => (await listClasses(rig)).find(({ name }) => name === 'STANDARD')!
 const ofKind = (wanted: string) =>
@@ -54,6 +55,7 @@ async function lose(driveId: DriveId) {
 test('without a class, objects of any class use all drives, and nothing moves', async () => {
   await write('plain')
   await write('labelled', 'STANDARD_IA')
+  await write('tiny', 'STANDARD', 10_000)
   assert.ok([...(await places('plain')), ...(await places('labelled'))].includes('STANDARD 4+2 hdd and ssd'))
   assert.deepEqual(await settle(), NOTHING)
 })
@@ -66,14 +68,15 @@ test('a wider code is for new objects, and old ones get it only on request', asy
   assert.ok((await places('wide')).every((place) => place.includes('8+3')))
   assert.ok((await places('small')).every((place) => place.includes('1+3')))
   const { sinceMs, oldBytes, movingBytes } = await standard()
-  assert.deepEqual([oldBytes, movingBytes], [8 * 200_000, 0])
+  assert.deepEqual([oldBytes, movingBytes], [OLD_BYTES, 0])
   const floor = { name: 'STANDARD', code: WIDE.code, sinceMs, oldCode: FAST.code }
   assert.equal((await rig.metadata.groups.belowFull(FAST.code, [], [floor])).blobs, 0)
-  assert.equal((await rig.metadata.groups.belowFull(FAST.code, [], [{ ...floor, sinceMs: 0 }])).blobs, 8)
+  assert.equal((await rig.metadata.groups.belowFull(FAST.code, [], [{ ...floor, sinceMs: 0 }])).blobs, 12)
 
   await rig.setClass('STANDARD', { code: WIDE.code }, true)
-  assert.equal((await standard()).movingBytes, 8 * 200_000)
-  assert.deepEqual(await settle(), { shards: 0, blobs: 8 })
+  assert.equal((await standard()).movingBytes, OLD_BYTES)
+  assert.deepEqual(await settle(), { shards: 0, blobs: 12 })
+  assert.ok((await places('tiny')).every((place) => place.includes('1+3')))
   assert.partialDeepStrictEqual(await standard(), { oldBytes: 0, movingBytes: 0 })
 })
 
@@ -139,6 +142,16 @@ test('the data of a removed class stays where it is', async () => {
   await write('later', 'STANDARD_IA')
   assert.deepEqual(await settle(), NOTHING)
   assert.deepEqual([await places('cool'), await places('later')], [['STANDARD_IA 8+3 hdd'], ['STANDARD 4+2 ssd']])
+})
+
+test('a narrow code stays when its class is changed or removed', async () => {
+  await rig.setClass('ONEZONE_IA', { kind: 'hdd', code: { k: 2, m: 2 } })
+  await write('narrow', 'ONEZONE_IA')
+  await rig.setClass('ONEZONE_IA', WIDE)
+  assert.deepEqual(await settle(), NOTHING)
+  await rig.setClass('ONEZONE_IA')
+  assert.deepEqual(await settle(), NOTHING)
+  assert.equal((await rig.metadata.groups.belowFull(FAST.code, [])).blobs, 0)
 })
 
 test('no class is defined while a node of an earlier version runs', async () => {

@@ -44,7 +44,11 @@ const age = async (days: number) => {
 }
 
 /** One pass. `beforeWrite` runs each time before a blob is written. */
-async function pass(rule: Partial<LifecycleRule>, beforeWrite: () => Promise<unknown> = async () => {}) {
+async function pass(
+  rule: Partial<LifecycleRule>,
+  beforeWrite: () => Promise<unknown> = async () => {},
+  usual = rig.groups.slots,
+) {
   await rig.database.sql('DELETE FROM transition_passes')
   const ruled = { ...bucket, configuration: { lifecycle: [{ id: 'rule', enabled: true, filter: {}, ...rule }] } }
   return run(
@@ -54,6 +58,7 @@ async function pass(rule: Partial<LifecycleRule>, beforeWrite: () => Promise<unk
       directory: directoryOf(() => [ruled]),
       logger: { warn() {} },
       pace: { take: () => beforeWrite().then(() => false), wrote() {} },
+      usualCode: async (name) => usual.of(name).plan,
       region: 'local',
       dayMs: DAY_MS,
       pageRows: 3,
@@ -169,6 +174,7 @@ test('young, small and unnamed objects stay, and nothing moves back up', async (
   assert.deepEqual(await moved(), ['a/just large enough', 'a/old'])
   await pass({ filter: { prefix: 'a/', sizeAbove: 0 }, transitions: [TO_IA] })
   assert.deepEqual(await moved(), ['a/in its row', 'a/just large enough', 'a/old', 'a/small'])
+  assert.deepEqual(await placesOf(rig, bucket, 'a/small'), ['STANDARD_IA 1+3 hdd'])
   await pass({ transitions: [{ dateMs: Date.now() + DAY_MS, storageClass: 'STANDARD_IA' }] })
   assert.equal((await moved()).length, 4)
   await pass({ transitions: [{ dateMs: 0, storageClass: 'STANDARD_IA' }] })
@@ -265,10 +271,23 @@ test('an object that had its class before the class had drives moves, too, and o
   await upload('parts', 'GLACIER_IR')
   await age(2)
   await rig.setClass('GLACIER_IR', WIDE)
+  await copy('parts', 'copy', 'GLACIER_IR')
+  assert.deepEqual(await placesOf(rig, bucket, 'copy'), ['GLACIER_IR 8+3 hdd'])
   const rule = { transitions: [TO_IA, { days: 1, storageClass: 'GLACIER_IR' }] }
   assert.partialDeepStrictEqual(await pass(rule), { objects: 2 })
   assert.deepEqual(await placesOf(rig, bucket, 'parts'), ['GLACIER_IR 8+3 hdd', 'GLACIER_IR 8+3 hdd'])
   assert.deepEqual(await pass(rule), {})
+})
+
+test('objects wait while a host is away without which they would be protected less', async () => {
+  await put(rig, bucket, 'key', DATA)
+  await age(2)
+  const here = rig.placeable()
+  const others = ['b', 'c', 'd'].flatMap((nodeId) =>
+    here.map((one) => ({ ...one, nodeId, driveId: nodeId + one.driveId.slice(1) })),
+  )
+  assert.deepEqual(await pass({ transitions: [TO_IA] }, undefined, rig.groups.slotsWith([...here, ...others])), {})
+  assert.deepEqual(await placesOf(rig, bucket, 'key'), [HOT])
 })
 
 test('objects wait while the kind of their new class takes no data', async () => {

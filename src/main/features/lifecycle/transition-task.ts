@@ -28,12 +28,11 @@ const CONCURRENCY = 4
 /** After a page with nothing to move, the task pauses this many times as long as the page took. */
 const REST = 4
 
-export interface TransitionOptions extends PassOptions {
+export interface TransitionOptions extends PassOptions, Pick<TransitionRequest, 'pace' | 'usualCode'> {
   metadata: PassOptions['metadata'] &
     MetadataPart<{ lifecycle: 'objects' | 'versions'; database: 'identity' }> &
     ReplicationMetadata
   store: Pick<ObjectStore, 'of' | 'knownClasses'>
-  pace: TransitionRequest['pace']
   /** The rows per database query. @default PAGE_ROWS */
   pageRows?: number
 }
@@ -122,7 +121,7 @@ async function moveAll(options: TransitionOptions, work: PageWork, due: readonly
 
 /** Returns false if the row must wait. */
 async function move(
-  { metadata, store, pace, dayMs }: TransitionOptions,
+  { metadata, store, pace, usualCode, dayMs }: TransitionOptions,
   work: PageWork,
   row: ExpiringObject | ExpiringVersion,
   under: DatabaseIdentity,
@@ -139,14 +138,14 @@ async function move(
   const target = store.knownClasses().findLast(({ name }) => due.has(name))
   if (target === undefined || STORAGE_CLASSES.indexOf(target.name) < STORAGE_CLASSES.indexOf(record.storageClass))
     return true
-  if (!target.isOnKind) {
-    progress.now = `${bucket.name} waits for ${target.kind} drives that can take ${target.name}`
+  const name = { key, revision, ...(versionId !== undefined && { versionId }) }
+  const request = { bucket, row: name, record, storageClass: target.name, under, pace, usualCode, signal }
+  const outcome = await store.of(bucket).transitionObject(request)
+  if (outcome === 'waits') {
+    progress.now = `${bucket.name} waits for drives that can take ${target.name}`
     return false
   }
-  const name = { key, revision, ...(versionId !== undefined && { versionId }) }
-  const request = { bucket, row: name, record, storageClass: target.name, under, pace, signal }
-  const isMoved = await store.of(bucket).transitionObject(request)
-  count(progress, !isMoved ? 'changed' : age === null ? 'objects' : 'versions')
-  if (isMoved) count(progress, 'bytes', record.size)
+  count(progress, outcome === 'changed' ? outcome : age === null ? 'objects' : 'versions')
+  if (outcome === 'moved') count(progress, 'bytes', record.size)
   return true
 }

@@ -325,10 +325,12 @@ class Batch {
     const { code } = targetOf(from, situation)
     return reencodeBlob(options, row, {
       storageClass: from.storageClass,
+      // Only the conversion that frees space is planned work.
+      allowsCopies: from.fullCopies && work !== 'planned' && situation.classes !== undefined,
       work,
       admits: (group) => {
         // Skip the blob if the erasure code for new blobs has changed since the batch began. A later round decides again.
-        if (group.k !== code?.k || group.m !== code.m) return false
+        if (group.m !== code?.m || (group.k !== code.k && !group.fullCopies)) return false
         this.#full ??= room.take(group.members, row.size / group.k)
         return this.#full === null
       },

@@ -1,6 +1,7 @@
 /** Collects the current state of all drives. `remedyFor` uses it to decide whether to move or re-encode a group. */
 import type { DriveId } from '../../../shared/ids.ts'
 import type { ClassSituation } from '../../placement/class-aim.ts'
+import type { RegionSlots } from '../../placement/class-slots.ts'
 import type { PlacementDrive } from '../../placement/erasure-code.ts'
 import type { PlacementGroups } from '../../placement/groups.ts'
 import type { DriveSituation } from '../../placement/remedy.ts'
@@ -25,6 +26,12 @@ export class DriveSituations {
     this.#expected = new ExpectedDrives(options)
   }
 
+  /** The slots as they would be if all temporarily absent drives were back. */
+  async usualSlots(): Promise<RegionSlots> {
+    this.#expected.note()
+    return this.#options.groups.slotsWith(this.#expected.of(await readDriveStates(this.#options)))
+  }
+
   /**
    * Reads the present state of the drives. Call it regularly, because each call also records which drives take new
    * shards. If a drive of a running node drops out, its time of absence counts from the last such record.
@@ -37,8 +44,11 @@ export class DriveSituations {
     const expected = this.#expected.of(look)
     const [now, settled] = [groups.slots, groups.slotsWith(expected)]
     const classes = now.input.classes.map((definition): [string, ClassSituation] => {
-      const { plan: code, survived: fresh, isCarried } = now.of(definition.name)
-      return [definition.name, { definition, isCarried, code, fresh, settledCode: settled.of(definition.name).plan }]
+      const { plan: code, survived: fresh, isCarried, isOnKind, parity } = now.of(definition.name)
+      return [
+        definition.name,
+        { definition, isCarried, isOnKind, parity, code, fresh, settledCode: settled.of(definition.name).plan },
+      ]
     })
     return {
       placeable: [...placeable.values()],

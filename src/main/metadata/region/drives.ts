@@ -80,7 +80,7 @@ function driveOf([
  * again.
  */
 const GROUPS_ON = `
-  SELECT g.id, g.state, coalesce(s.bytes, 0) / g.k
+  SELECT g.id, greatest(g.state, 0), coalesce(s.bytes, 0) / g.k
   FROM placement_groups AS g LEFT JOIN placement_group_sizes AS s ON s.pg_id = g.id
   WHERE (g.members @> ARRAY[$1::uuid] OR g.incoming_drive = $1::uuid) AND (
     g.state < 2 OR g.incoming_drive = $1::uuid

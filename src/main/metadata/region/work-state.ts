@@ -18,7 +18,7 @@ const WORK_STATE = `SELECT
     (SELECT changed_by FROM placement_groups ORDER BY changed_by DESC LIMIT 1),
     (SELECT max(removed_ms) FROM nodes),
     (SELECT string_agg(drive_id::text || drain, ' ' ORDER BY drive_id) FROM drives WHERE drain > 0),
-    (SELECT string_agg(drive_id::text || set_kind, ' ' ORDER BY drive_id) FROM drives WHERE set_kind IS NOT NULL),
+    (SELECT sum(uuid_hash(drive_id) # hashtext(set_kind)) FROM drives WHERE set_kind IS NOT NULL),
     (SELECT string_agg(c::text, ' ' ORDER BY name) FROM storage_classes AS c),
     (SELECT string_agg(node_id, ' ' ORDER BY node_id) FROM health_reports WHERE until_ms > ${CLOCK_MS})))`
 

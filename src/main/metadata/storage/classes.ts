@@ -1,7 +1,7 @@
 /** The storage classes that operators have defined. */
 import type { ClassLayout, DriveKind, StorageClass } from '../../../shared/s3/storage-classes.ts'
 import { STANDARD, STORAGE_CLASSES } from '../../../shared/s3/storage-classes.ts'
-import type { NodeId } from '../../../shared/ids.ts'
+import { SYSTEM_BUCKET, type NodeId } from '../../../shared/ids.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
 import type { ClassSpace, ClassTable } from '../contract.ts'
@@ -23,7 +23,7 @@ type Row = [
 const hasMemberThatIsNot = (kind: DriveKind): string => `c.kind = '${kind}' AND EXISTS (
   SELECT FROM unnest(members) AS member WHERE member IN (SELECT drive_id FROM drives WHERE ${KIND} <> '${kind}'))`
 
-/** `differs` says the same as `isStray` and `hasOtherCode` in placement/class-aim.ts. */
+/** The backups of the metadata are no objects. `differs` says the same as `isStray` and `hasOtherCode` in placement/class-aim.ts. */
 const SPACE = `
   SELECT name, sum(bytes)::int8, sum(bytes::float8 * (k + m) / k)::int8,
     coalesce(sum(bytes) FILTER (WHERE differs AND is_old), 0)::int8,
@@ -33,7 +33,11 @@ const SPACE = `
       CASE WHEN full_copies THEN g.m < c.m ELSE (g.k, g.m) <> (c.k, c.m) END
         OR NOT (full_copies AND c.small_on_ssd) AND (${hasMemberThatIsNot('ssd')} OR ${hasMemberThatIsNot('hdd')})
         AS differs
-    FROM placement_groups AS g JOIN placement_group_sizes ON pg_id = id
+    FROM placement_groups AS g JOIN (
+        SELECT pg_id, bytes - coalesce(backups, 0) AS bytes FROM placement_group_sizes LEFT JOIN (
+          SELECT pg_id, sum(size)::int8 AS backups FROM blobs WHERE bucket_id = ${SYSTEM_BUCKET} GROUP BY pg_id
+        ) AS own USING (pg_id)
+      ) AS sizes ON pg_id = id
       LEFT JOIN unnest($1::text[], $2::text[], $3::int2[], $4::int2[], $5::bool[], $6::int8[])
         AS c (name, kind, k, m, small_on_ssd, since_ms) ON c.name = ${CLASS_OF_GROUP}
     WHERE bytes > 1

@@ -153,8 +153,12 @@ export class PlacementGroups implements GroupTable {
     const all: PlacementGroup[] = []
     for (;;) {
       const page = await this.#select(
-        'FROM placement_groups WHERE greatest(state, 0) = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3',
-        [states.map((state) => STATES.indexOf(state)), all.at(-1)?.id ?? 0, PAGE],
+        'FROM placement_groups WHERE state = ANY($1::int2[]) AND id > $2 ORDER BY id LIMIT $3',
+        [
+          states.flatMap((state) => (state === 'open' ? [0, OPEN_IN_CLASS] : STATES.indexOf(state))),
+          all.at(-1)?.id ?? 0,
+          PAGE,
+        ],
       )
       all.push(...page)
       if (page.length < PAGE) return all

@@ -1,6 +1,7 @@
 /** Counts the placement groups and blobs that lack shards because drives are away. */
 import type { DriveId } from '../../../shared/ids.ts'
 import { MIB } from '../../../shared/limits.ts'
+import { STANDARD } from '../../../shared/s3/storage-classes.ts'
 import type { ClassFloor, LossCost, WeakGroups } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLASS_OF_GROUP } from './classes.ts'
@@ -86,7 +87,9 @@ export async function belowFull(
   classes: readonly ClassFloor[] = [],
 ): Promise<WeakGroups> {
   const floors = [
-    { floor_k: code?.k ?? 0, floor_m: code?.m ?? 0 },
+    // The groups of a class that is not defined any more.
+    { floor_k: 1, floor_m: classes.find(({ name }) => name === STANDARD)?.oldCode.m ?? code?.m ?? 0 },
+    { name: STANDARD, since_ms: -2, floor_k: code?.k ?? 0, floor_m: code?.m ?? 0 },
     ...classes.flatMap(({ name, code: own, sinceMs, oldCode }) => [
       { name, since_ms: sinceMs, floor_k: own.k, floor_m: own.m },
       { name, since_ms: -1, floor_k: oldCode.k, floor_m: oldCode.m },

@@ -9,7 +9,6 @@ import { HealthMonitor } from '../../health/monitor.ts'
 import { RegionRedundancy } from '../../health/redundancy-figure.ts'
 import { StopQuestions } from '../../health/stop-questions.ts'
 import type { ClassFloor } from '../../metadata/contract.ts'
-import { narrowerOf } from '../../placement/class-aim.ts'
 import type { RegionSlots } from '../../placement/class-slots.ts'
 import { ownPartition } from '../../tasks/partitions.ts'
 import { statusOfAll } from '../background-work.ts'
@@ -79,8 +78,10 @@ export function watchHealth(
 /** Says the same as `aimOf` in placement/class-aim.ts. */
 const classFloors = (slots: RegionSlots): ClassFloor[] =>
   slots.input.classes.flatMap(({ name, sinceMs }) => {
-    const code = slots.of(name).plan
-    return code === null ? [] : { name, code, sinceMs, oldCode: narrowerOf(code, slots.plain.plan)! }
+    const { plan, isOnKind, parity } = slots.of(name)
+    if (plan === null) return []
+    const code = isOnKind ? plan : { k: 1, m: Math.min(plan.m, parity) }
+    return { name, code, sinceMs, oldCode: { k: 1, m: Math.min(plan.m, slots.plain.plan!.m) } }
   })
 
 function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeCluster, own: OwnChecks): LiveFacts {

@@ -55,7 +55,7 @@ export function addClassCommands(admin: Command): void {
     .action(set)
   classes
     .command('remove')
-    .description('end the definition of a storage class; its data stays where it is')
+    .description('end the definition of a storage class; its data is then treated as without one')
     .argument('<class>')
     .action(async (name: string) => {
       await changing((region) => removeClass(region, name))
@@ -119,7 +119,7 @@ const previewText = async (region: ClassRegion, name: string, layout: ClassLayou
 
 async function oldDataLines(region: ClassRegion, name: string): Promise<string[]> {
   const { oldBytes, movingBytes } = (await listClasses(region)).find((one) => one.name === name)!
-  const stay = `about ${formatBytes(oldBytes)} of objects stay as they are: \`anvil admin class set ${name} --rewrite\` moves them`
+  const stay = `about ${formatBytes(oldBytes)} of objects stay as they are, unless the default code would protect them better. \`anvil admin class set ${name} --rewrite\` moves them`
   const move = `about ${formatBytes(movingBytes)} of objects move in the background: \`anvil admin class list\` shows the rest`
   return [...(oldBytes > 0 ? [stay] : []), ...(movingBytes > 0 ? [move] : [])]
 }
