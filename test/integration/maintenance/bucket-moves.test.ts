@@ -12,6 +12,7 @@ import { unspecifiedBody } from '../../../src/main/objects/body-writer.ts'
 import { bytes } from '../../support/bytes.ts'
 import { feed } from '../../support/storage.ts'
 import { until } from '../../support/until.ts'
+import { put as putInClass } from './mixed-drives.ts'
 import { Gate, run, silent as logger } from './stage.ts'
 import {
   collectGarbage,
@@ -55,6 +56,18 @@ test('the ids of events rise from move to move, also if no event waits', async (
     [true, true, true, true],
     ids.join(),
   )
+})
+
+test('a blob stays in its storage class', async (t) => {
+  await rig.setClass('STANDARD_IA', { code: { k: 2, m: 1 } })
+  t.after(() => rig.setClass('STANDARD_IA'))
+  const bucket = await newBucket()
+  const { first: store, close } = await thread()
+  await putInClass({ ...rig, store }, bucket, 'key', bytes(100_000), { storageClass: 'STANDARD_IA' })
+  await move(bucket, 1)
+  await close()
+  const [blob] = await second.blobs.kept(bucket.id)
+  assert.partialDeepStrictEqual(await second.groups.get(blob!.pgId), { storageClass: 'STANDARD_IA', k: 2, m: 1 })
 })
 
 test('everything in a bucket moves, there and back, and nothing stays', async () => {

@@ -14,6 +14,7 @@ export const LONG_FILES: readonly string[] = [
   'test/e2e/odd-histories.test.ts',
   'test/e2e/odd-imports.test.ts',
   'test/e2e/slowness.test.ts',
+  'test/e2e/storage-classes-hosts.test.ts',
   'test/e2e/tune.test.ts',
   'test/e2e/write-back.test.ts',
 ]
