@@ -37,6 +37,8 @@ export interface StorageRig {
   /** The disk is away: nothing of it answers. */
   closeDrive(driveId: DriveId): Promise<void>
   openDrive(driveId: DriveId): Promise<void>
+  /** The drive takes no new shards, as when its node has announced a drain. */
+  withhold(driveId: DriveId): void
   folderOf(driveId: DriveId): string
   /** Sets what placement knows about the free space. Without `space`, all drives have plenty. */
   setSpace(space?: DriveSpace): void
@@ -62,6 +64,7 @@ export async function startStorage(drives: number, fullCopyBytes = 0): Promise<S
   const deploymentId = randomId<DeploymentId>()
   const nodeId = 'node' as NodeId
   const open = new Set<DriveId>()
+  const withheld = new Set<DriveId>()
   const kinds = new Map<DriveId, DriveKind | undefined>()
   const runningReads = new RunningReads()
   const keys = createKeyring([{ id: 'one', key: randomBytes(32) }])
@@ -69,7 +72,13 @@ export async function startStorage(drives: number, fullCopyBytes = 0): Promise<S
   const look = (): void => {
     view = {
       version: view.version + 1,
-      drives: [...open].map((driveId) => ({ driveId, nodeId, zone: '', totalBytes: GIB, kind: kinds.get(driveId) })),
+      drives: [...open.difference(withheld)].map((driveId) => ({
+        driveId,
+        nodeId,
+        zone: '',
+        totalBytes: GIB,
+        kind: kinds.get(driveId),
+      })),
       classes: view.classes,
       everTwoDrives: view.everTwoDrives || open.size > 1,
     }
@@ -120,6 +129,10 @@ export async function startStorage(drives: number, fullCopyBytes = 0): Promise<S
       view = { ...view, version: view.version + 1, space }
     },
     placeable: () => view.drives,
+    withhold(driveId) {
+      withheld.add(driveId)
+      look()
+    },
     async setClass(name, layout, rewrite) {
       if (layout === undefined) await metadata.classes.remove(name)
       else await metadata.classes.set(name, { ...PLAIN_LAYOUT, ...layout }, rewrite ?? null)

@@ -10,7 +10,8 @@ export const REFUSED: readonly RegExp[] = [
   /event-hold|EventHold/,
   /TargetGrants/,
   /^PutBucketNotificationConfiguration (Topic|CloudFunction|EventBridge)/,
-  /^PutBucketLifecycleConfiguration x-amz-transition-/,
+  // Transitions are refused without storage classes. storage-classes.test.ts defines some, and uses them.
+  /^PutBucketLifecycleConfiguration (x-amz-transition-|.*Transition\/)/,
   /^PutBucketReplication Rule\/(SourceSelectionCriteria|ExistingObjectReplication)/,
   /^PutBucketReplication Rule\/Destination\/(Account|AccessControlTranslation|EncryptionConfiguration|ReplicationTime|Metrics)/,
 ]

@@ -49,6 +49,7 @@ test('its shards go to another drive, and then it may be removed for good', asyn
   const { metadata } = rig
   await metadata.tidy()
   await metadata.drives.drain(leaving, false)
+  rig.withhold(leaving)
   const waiting = await follow()
   assert.equal(waiting!.state, 'emptying')
   assert.ok(waiting!.leftBytes > 0 && waiting!.bytes === waiting!.leftBytes, JSON.stringify(waiting))

@@ -130,8 +130,8 @@ test('a drain and a rebalancing keep the kind', async () => {
   assert.ok((await crossing(false)) > 0)
 
   await rig.metadata.drives.drain(drained, false)
-  const cluster = { ...clusterOf(rig), placeable: () => rig.placeable().filter(({ driveId }) => driveId !== drained) }
-  await run(shardMoves({ ...rig, cluster, logger: silent, delayMs: 0, moved() {} }))
+  rig.withhold(drained)
+  assert.equal((await settle()).blobs, 0)
   assert.deepEqual(await rig.metadata.drives.groupsOn(drained), [])
   assert.deepEqual([await places('plain'), await places('small')], [['STANDARD 4+2 ssd'], ['STANDARD 1+3 ssd']])
   await lose(drained)
