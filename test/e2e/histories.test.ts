@@ -22,6 +22,7 @@ it('every history of random operations through three nodes, by S3 and by gRPC, i
     'versioning',
     'get',
     'expiry',
+    'kill',
     ...Object.keys(ObjectService.service).map((rpc) => `gRPC ${rpc}`),
   ]
   assert.deepEqual(

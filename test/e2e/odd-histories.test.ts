@@ -91,7 +91,17 @@ function fill(old: OddStore, round: number): Record<string, Version[]> {
           headers: { [LABEL]: label },
           tags,
         })
-        return { id, content, etag: content === null ? '' : etag, label, tags, retention: 0, hold: false, sinceMs: 0 }
+        return {
+          id,
+          content,
+          etag: content === null ? '' : etag,
+          label,
+          tags,
+          retention: 0,
+          hold: false,
+          storageClass: 'STANDARD',
+          sinceMs: 0,
+        }
       })
       return [name, versions.toReversed()]
     }),

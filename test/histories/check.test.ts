@@ -34,10 +34,14 @@ const has = (...contents: Content[]): Told => ({ code: '', digest: digestOf(cont
 interface Options {
   versioning?: State['versioning']
   dayMs?: number | null
+  movesTo?: string
   mostSituations?: number
 }
 
-function verdict(lines: Line[], { versioning = 'Off', dayMs = null, mostSituations }: Options = {}): string | null {
+function verdict(
+  lines: Line[],
+  { versioning = 'Off', dayMs = null, movesTo, mostSituations }: Options = {},
+): string | null {
   const entries = lines.map(([beganMs, endedMs, operation, told], i): Entry => ({
     client: String(i),
     operation,
@@ -45,7 +49,10 @@ function verdict(lines: Line[], { versioning = 'Off', dayMs = null, mostSituatio
     beganMs,
     endedMs,
   }))
-  return violationOf({ initial: { versioning, switches: false, keys: {}, held: {} }, entries, dayMs }, mostSituations)
+  return violationOf(
+    { initial: { versioning, switches: false, movesTo, keys: {}, held: {} }, entries, dayMs },
+    mostSituations,
+  )
 }
 
 const allows = (lines: Line[], options?: Options): boolean => verdict(lines, options) === null
@@ -109,6 +116,41 @@ test('only an object with the tag expires, and not before its day is over', () =
       { dayMs: 100 },
     )
   assert.deepEqual([isGone(EXPIRING, 200), isGone(EXPIRING, 50), isGone('', 200)], [true, false, false])
+})
+
+describe('storage classes', () => {
+  const [HOT, COOL, COLD] = ['STANDARD', 'STANDARD_IA', 'GLACIER_IR']
+  const inClass = (storageClass: string, content = A): Operation => ({ ...put(content), storageClass }) as Operation
+  const shows = (storageClass: string): [Operation, Told] => [get(), { code: '', storageClass }]
+  const lists = (storageClass: string): [Operation, Told] => [
+    { kind: 'listVersions', key: 'a' },
+    { code: '', versions: [{ versionId: 'null', etag: '', storageClass }] },
+  ]
+  const inTurn = (...steps: (Operation | [Operation, Told])[]): Line[] =>
+    steps.map((step, i) => [2 * i, 2 * i + 1, ...(Array.isArray(step) ? step : ([step, DONE] as const))] as Line)
+  const ruled = { movesTo: COOL }
+
+  test('a class changes once, and never goes back', () => {
+    assert.ok(allows(inTurn(put(A), shows(HOT), shows(COOL), lists(COOL)), ruled))
+    assert.ok(!allows(inTurn(put(A), shows(COOL), shows(HOT)), ruled))
+    assert.ok(!allows(inTurn(put(A), lists(COOL), shows(HOT)), ruled))
+    assert.ok(!allows(inTurn(put(A), shows(COOL), lists(HOT)), ruled))
+    const appended: Operation = { kind: 'append', key: 'a', content: B, offset: 8 }
+    assert.ok(!allows(inTurn(put(A), shows(COOL), appended, shows(HOT)), ruled))
+  })
+
+  test('only the rule changes a class, and only down the list', () => {
+    assert.ok(!allows(inTurn(put(A), shows(COOL))))
+    assert.ok(!allows(inTurn(put(A), shows(COLD)), ruled))
+    assert.ok(!allows(inTurn(inClass(COLD), shows(COOL)), ruled))
+    assert.ok(!allows(inTurn(put([]), shows(COOL)), ruled))
+  })
+
+  test('a new version has the class that its write asked for', () => {
+    assert.ok(allows(inTurn(put(A), shows(COOL), copy('a', 'a'), shows(HOT), inClass(COLD, B), shows(COLD)), ruled))
+    assert.ok(!allows(inTurn(inClass(COOL), shows(HOT)), ruled))
+    assert.ok(!allows(inTurn(inClass(COLD), copy('a', 'a'), shows(COLD)), ruled))
+  })
 })
 
 test('a search that gives up is a finding', () => {

@@ -42,12 +42,16 @@ const SIZES = [
   { weight: 0.2, most: 2_500_000 },
 ]
 
+/** Besides the class of the lifecycle rule, there are two from which it moves objects, and one from which it must not. */
+const CLASSES = ['STANDARD', 'REDUCED_REDUNDANCY', 'STANDARD_IA', 'GLACIER_IR']
+
 export class Draw {
   readonly keys: readonly string[]
   readonly #random: Random
   readonly #choices: readonly Choice[]
   readonly #entries: readonly Entry[]
   readonly #expires: boolean
+  readonly #namesClasses: boolean
 
   /**
    * A round has only some kinds of operations, so that these meet often (Groce and others, "Swarm Testing", 2012).
@@ -61,7 +65,8 @@ export class Draw {
       expires,
       without = [],
       looks = false,
-    }: { kind: BucketKind; expires: boolean; without?: readonly Choice[]; looks?: boolean },
+      classes = false,
+    }: { kind: BucketKind; expires: boolean; without?: readonly Choice[]; looks?: boolean; classes?: boolean },
   ) {
     const possible = [...ALWAYS, ...BY_KIND[kind], ...(looks ? ['look' as const] : [])].filter(
       (choice) => !without.includes(choice),
@@ -72,6 +77,7 @@ export class Draw {
     this.#random = random
     this.#entries = entries
     this.#expires = expires
+    this.#namesClasses = classes && random.chance(0.5)
   }
 
   choice(): Choice {
@@ -92,6 +98,7 @@ export class Draw {
           tags: this.#tags(),
           condition: this.condition(key),
           encrypted,
+          storageClass: this.storageClass(),
         }
       case 'append':
         return { kind: 'append', key, content: this.content(1), offset: this.#lastSize(key) }
@@ -99,7 +106,15 @@ export class Draw {
         const source = this.name()
         const label =
           (source.key === key && source.versionId === undefined) || random.chance(0.5) ? this.label() : undefined
-        return { kind: 'copy', key, source, label, condition: this.condition(key), encrypted }
+        return {
+          kind: 'copy',
+          key,
+          source,
+          label,
+          condition: this.condition(key),
+          encrypted,
+          storageClass: this.storageClass(),
+        }
       }
       case 'copyOntoItself':
         return {
@@ -109,6 +124,7 @@ export class Draw {
           label: this.label(),
           condition: random.chance(0.2) ? this.condition(key) : {},
           encrypted,
+          storageClass: this.storageClass(),
         }
       case 'rename':
         return { kind: 'rename', key, from: this.key(), condition: random.chance(0.3) ? { ifNoneMatch: true } : {} }
@@ -146,6 +162,10 @@ export class Draw {
 
   label(): string {
     return this.#random.between(0, 1e9).toString(36)
+  }
+
+  storageClass(): string | undefined {
+    return this.#namesClasses && this.#random.chance(0.5) ? this.#random.pick(CLASSES) : undefined
   }
 
   content(least = 0, size = this.#random.between(least, this.#random.weighted(SIZES).most)): Content {

@@ -4,6 +4,7 @@ import type { Call } from '../chaos/client.ts'
 import { Random } from '../chaos/random.ts'
 import { violationOf } from './check.ts'
 import type { BucketKind } from './draw.ts'
+import { COOLING } from './operations.ts'
 import { withDigest } from './requests.ts'
 import { Round, type Send } from './round.ts'
 
@@ -31,10 +32,24 @@ const KINDS = [
   { weight: 1, kind: 'switching' },
 ] as const
 
-const LIFECYCLE = `<LifecycleConfiguration><Rule>
+const LASTING = KINDS.flatMap(({ kind }) => (kind === 'switching' ? [] : [kind]))
+
+const EXPIRY = `<Rule>
   <Status>Enabled</Status><Filter><Tag><Key>expire</Key><Value>yes</Value></Tag></Filter>
   <Expiration><Days>1</Days></Expiration><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>
-</Rule></LifecycleConfiguration>`
+</Rule>`
+
+/** Without a size in the filter, objects below 128 KiB would stay. */
+const TRANSITIONS = `<Rule>
+  <Status>Enabled</Status>
+  <Filter><And><Prefix>${COOLING.prefix}</Prefix><ObjectSizeGreaterThan>0</ObjectSizeGreaterThan></And></Filter>
+  <Transition><Days>0</Days><StorageClass>${COOLING.storageClass}</StorageClass></Transition>
+  <NoncurrentVersionTransition>
+    <NoncurrentDays>0</NoncurrentDays><StorageClass>${COOLING.storageClass}</StorageClass>
+  </NoncurrentVersionTransition>
+</Rule>`
+/** The share of the rounds whose keys that rule moves. With more, it falls behind, and meets no running round. */
+const COOLING_SHARE = 0.3
 
 /** Nodes learn of a changed bucket within this time. */
 const KNOWN_MS = 2500
@@ -46,6 +61,7 @@ export class HistoryLoad {
   #lanes: Promise<void>[] = []
   #begun = 0
   #isStopped = false
+  #hasClasses = false
 
   constructor(options: LoadOptions) {
     this.#options = options
@@ -53,11 +69,17 @@ export class HistoryLoad {
 
   /** Makes the buckets, and begins. */
   async start(): Promise<void> {
-    for (const { kind } of KINDS) if (kind !== 'switching') await this.#createLasting(kind)
+    for (const kind of LASTING) await this.#createLasting(kind)
     await sleep(KNOWN_MS)
     this.#lanes = Array.from({ length: this.#options.lanes }, () =>
       this.#lane().catch((error: unknown) => this.#options.found(String(error))),
     )
+  }
+
+  /** From now on, writes name classes, and a lifecycle rule moves objects. The rule's class must be defined. */
+  async useClasses(): Promise<void> {
+    for (const kind of LASTING) await this.#setRules(kind, EXPIRY + TRANSITIONS)
+    this.#hasClasses = true
   }
 
   /** Resolves when the running rounds are over. */
@@ -85,6 +107,7 @@ export class HistoryLoad {
       entries.map(({ operation, told }) => `${operation.kind} ${told === null ? 'unanswered' : told.code || 'done'}`),
     )
     outcomes.push(...this.rounds.filter(showsExpiry).map(() => 'expiry done'))
+    outcomes.push(...this.rounds.filter(showsTransition).map(() => 'transition done'))
     return new Map([...Map.groupBy(outcomes.sort(), String)].map(([outcome, all]) => [outcome, all.length]))
   }
 
@@ -96,13 +119,16 @@ export class HistoryLoad {
       const { kind } = random.weighted(KINDS)
       const bucket = kind === 'switching' ? `model-${number}` : `model-${kind}`
       if (kind === 'switching') await this.#create(bucket)
+      const cools = this.#hasClasses && kind !== 'switching' && random.chance(COOLING_SHARE)
       const round = new Round({
         kind,
         bucket,
-        prefix: `${number}/`,
+        prefix: `${cools ? COOLING.prefix : ''}${number}/`,
         send,
         random,
         looks,
+        classes: this.#hasClasses,
+        movesTo: cools ? COOLING.storageClass : undefined,
         dayMs: kind === 'switching' ? null : DAY_MS,
       })
       await round.play()
@@ -129,7 +155,12 @@ export class HistoryLoad {
         ...withDigest(`<VersioningConfiguration><Status>${status}</Status></VersioningConfiguration>`),
       })
     }
-    await this.#must({ method: 'PUT', path, query: { lifecycle: '' }, ...withDigest(LIFECYCLE) })
+    await this.#setRules(kind, EXPIRY)
+  }
+
+  async #setRules(kind: BucketKind, rules: string): Promise<void> {
+    const document = withDigest(`<LifecycleConfiguration>${rules}</LifecycleConfiguration>`)
+    await this.#must({ method: 'PUT', path: `/model-${kind}`, query: { lifecycle: '' }, ...document })
   }
 
   async #create(bucket: string, headers: Record<string, string> = {}): Promise<void> {
@@ -145,6 +176,15 @@ export class HistoryLoad {
         throw new Error(`${call.method} ${call.path}: ${status} ${body.toString()}`)
     }
   }
+}
+
+/** Whether a client saw the rule's class while the round ran, although no write has asked for that class. */
+function showsTransition({ entries }: Round): boolean {
+  const { storageClass } = COOLING
+  return (
+    entries.some(({ client, told }) => client !== 'last' && told?.storageClass === storageClass) &&
+    !entries.some(({ operation }) => 'storageClass' in operation && operation.storageClass === storageClass)
+  )
 }
 
 /**

@@ -14,8 +14,9 @@ if (!Number.isInteger(seed) || !(minutes > 0)) throw new Error('--seed and --min
 // The nodes must not outlive an interrupted run.
 process.once('SIGTERM', () => process.exit(143)).once('SIGINT', () => process.exit(130))
 
-const { findings, rounds, counts } = await runHistories(seed, minutes * 60)
+const { findings, rounds, counts, notes } = await runHistories(seed, minutes * 60)
 for (const finding of findings) console.log(`✖ ${finding}\n`)
 for (const [outcome, count] of counts) console.log(`  ${count} × ${outcome}`)
+for (const note of notes) console.log(note)
 console.log(`seed ${seed}, ${minutes} minutes: ${rounds} histories were right, ${findings.length} findings`)
 process.exit(findings.length === 0 ? 0 : 1)

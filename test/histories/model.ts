@@ -3,8 +3,9 @@
  * returns every state that can follow and fits what the client was told.
  *
  * A store chooses version ids and ETags. The model takes them from the answers. After a write without an answer they
- * are UNKNOWN, until a read shows them.
+ * are UNKNOWN, until a read shows them. In the same way, a transition enters the state only when a read shows it.
  */
+import { STANDARD, STORAGE_CLASSES } from '../../src/shared/s3/storage-classes.ts'
 import { type Content, digestOf, sizeOf, slice } from './content.ts'
 import { type Condition, type Entry, EXPIRING, type Name, type Operation, type Told } from './operations.ts'
 
@@ -20,6 +21,8 @@ export interface Version {
   tags: string
   retention: number
   hold: boolean
+  /** What its write asked for, or what a read has shown since. */
+  storageClass: string
   /** It was not written before this time. */
   sinceMs: number
 }
@@ -30,6 +33,8 @@ export interface State {
   versioning: 'Off' | 'Enabled' | 'Suspended'
   /** Clients turn versioning on and suspend it. */
   switches: boolean
+  /** The class to which a lifecycle rule moves these keys. @default none */
+  movesTo?: string
   /** The newest first. */
   keys: Readonly<Record<string, readonly Version[]>>
   /** What copies have read, and not written yet. */
@@ -218,7 +223,7 @@ const UNLOCKED = { retention: 0, hold: false }
 
 function write(
   state: State,
-  { key, condition }: { key: string; condition: Condition },
+  { key, condition, storageClass = STANDARD }: { key: string; condition: Condition; storageClass?: string },
   { content, label, tags }: Written,
   { told, beganMs }: Entry,
 ): State[] {
@@ -232,6 +237,7 @@ function write(
         label,
         tags,
         ...UNLOCKED,
+        storageClass,
         sinceMs: beganMs,
       }),
     ]
@@ -307,7 +313,16 @@ const replaced = (state: State, key: string, version: Version, fields: Partial<V
 
 function markDeleted(state: State, key: string, id: string, sinceMs: number): State {
   if (state.versioning === 'Off') return withVersions(state, key, [])
-  return push(state, key, { id, content: null, etag: '', label: '', tags: '', ...UNLOCKED, sinceMs })
+  return push(state, key, {
+    id,
+    content: null,
+    etag: '',
+    label: '',
+    tags: '',
+    ...UNLOCKED,
+    storageClass: STANDARD,
+    sinceMs,
+  })
 }
 
 function remove(
@@ -335,6 +350,12 @@ function remove(
     : []
 }
 
+/** The class that the version has if the rule has moved it in time for a read that shows `shown`. */
+function classSeen({ movesTo }: State, { storageClass, content }: Version, shown: string | undefined): string {
+  if (movesTo === undefined || shown !== movesTo || sizeOf(content ?? []) === 0) return storageClass
+  return STORAGE_CLASSES.indexOf(storageClass) < STORAGE_CLASSES.indexOf(movesTo) ? movesTo : storageClass
+}
+
 function read(state: State, operation: Extract<Operation, { kind: 'get' | 'getTags' }>, told: Told): State[] {
   return onObject(state, operation, told, (version) => {
     const { id, content, etag, label, tags, retention, hold } = version
@@ -342,16 +363,22 @@ function read(state: State, operation: Extract<Operation, { kind: 'get' | 'getTa
     const range = operation.kind === 'get' ? operation.range : undefined
     if (range !== undefined && range[0] >= size) return refused(state, told, 'InvalidRange')
     const digest = (): string => digestOf(slice(content!, ...(range ?? [0, size])))
-    if (!fits(told, { versionId: id, etag, size, label, tags, retention, hold, digest })) return []
-    return [replaced(state, operation.key, version, { id: told.versionId ?? id, etag: told.etag ?? etag })]
+    const storageClass = classSeen(state, version, told.storageClass)
+    if (!fits(told, { versionId: id, etag, size, label, tags, retention, hold, storageClass, digest })) return []
+    return [
+      replaced(state, operation.key, version, { id: told.versionId ?? id, etag: told.etag ?? etag, storageClass }),
+    ]
   })
 }
 
 function list(state: State, key: string, { code, versions: listed = [] }: Told): State[] {
-  const versions = versionsOf(state, key)
-  const isSame = ({ id, content, etag }: Version, at: number): boolean =>
+  const versions = versionsOf(state, key).map((version, at) => ({
+    ...version,
+    storageClass: classSeen(state, version, listed[at]?.storageClass),
+  }))
+  const isSame = ({ id, content, etag, storageClass }: Version, at: number): boolean =>
     (content === null) === (listed[at]!.etag === undefined) &&
-    fits({ code, ...listed[at] }, { versionId: id, etag, size: sizeOf(content ?? []) })
+    fits({ code, ...listed[at] }, { versionId: id, etag, size: sizeOf(content ?? []), storageClass })
   if (listed.length !== versions.length || !versions.every(isSame)) return []
   return [
     withVersions(

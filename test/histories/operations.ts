@@ -13,7 +13,10 @@ export interface Name {
   versionId?: string
 }
 
-/** Tags are one text, as in the header x-amz-tagging. A retention is a number: the greater, the later it ends. */
+/**
+ * Tags are one text, as in the header x-amz-tagging. A retention is a number: the greater, the later it ends. A write
+ * without `storageClass` asks for STANDARD.
+ */
 export type Operation =
   | {
       kind: 'put'
@@ -23,10 +26,19 @@ export type Operation =
       tags: string
       condition: Condition
       encrypted: boolean
+      storageClass?: string
     }
   | { kind: 'append'; key: string; content: Content; offset: number }
-  /** Without `label`, the copy keeps that of its source. It always keeps the tags. */
-  | { kind: 'copy'; key: string; source: Name; label?: string; condition: Condition; encrypted: boolean }
+  /** Without `label`, the copy keeps that of its source. It always keeps the tags, and never the class. */
+  | {
+      kind: 'copy'
+      key: string
+      source: Name
+      label?: string
+      condition: Condition
+      encrypted: boolean
+      storageClass?: string
+    }
   /**
    * `upload` names the upload among those of the round. The part comes after `before`, the parts that were uploaded.
    */
@@ -39,6 +51,7 @@ export type Operation =
       isCopied: boolean
       label: string
       condition: Condition
+      storageClass?: string
     }
   | { kind: 'rename'; key: string; from: string; condition: Pick<Condition, 'ifNoneMatch'> }
   | ({ kind: 'tag'; tags: string } & Name)
@@ -67,8 +80,9 @@ export interface Told {
   tags?: string
   retention?: number
   hold?: boolean
+  storageClass?: string
   /** The newest first. A delete marker has no ETag. */
-  versions?: { versionId: string; etag?: string; size?: number }[]
+  versions?: { versionId: string; etag?: string; size?: number; storageClass?: string }[]
 }
 
 export interface Entry {
@@ -83,3 +97,6 @@ export interface Entry {
 
 /** A lifecycle rule expires current and noncurrent versions with these tags after one day. */
 export const EXPIRING = 'expire=yes'
+
+/** Another rule moves current and noncurrent versions to this class at once, if they have the prefix and any bytes. */
+export const COOLING = { prefix: 'cool/', storageClass: 'STANDARD_IA' }

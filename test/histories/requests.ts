@@ -20,6 +20,7 @@ export interface Upload {
 }
 
 export const LABEL = 'x-amz-meta-label'
+export const CLASS = 'x-amz-storage-class'
 /** Retentions end so many days after this time. */
 const RETENTION_MS = Date.UTC(2100, 0, 1)
 const DAY_MS = 86_400_000
@@ -33,7 +34,7 @@ export const textOf = (xml: string, name: string): string | undefined =>
   new RegExp(`<${name}>([^<]*)</${name}>`).exec(xml)?.[1]
 
 /** Leaves out what is not given. */
-const given = (fields: Record<string, string | false | undefined>): Record<string, string> =>
+export const given = (fields: Record<string, string | false | undefined>): Record<string, string> =>
   Object.fromEntries(Object.entries(fields).filter((field): field is [string, string] => typeof field[1] === 'string'))
 
 const conditionOf = ({ ifMatch, ifNoneMatch }: Condition) =>
@@ -54,6 +55,7 @@ export function requestOf({ bucket, prefix }: Place, operation: Operation, uploa
     ...('condition' in operation ? conditionOf(operation.condition) : {}),
     'x-amz-server-side-encryption': 'encrypted' in operation && operation.encrypted && 'AES256',
     'x-amz-bypass-governance-retention': 'bypass' in operation && operation.bypass && 'true',
+    [CLASS]: (operation.kind === 'put' || operation.kind === 'copy') && operation.storageClass,
   })
   const document = (text: string): Pick<Call, 'body' | 'headers'> => ({
     ...withDigest(text),
@@ -161,7 +163,9 @@ export function toldBy({ status, code, headers, body, whole }: Answer, operation
   switch (operation.kind) {
     case 'get': {
       if (by === 'listing')
-        return etag === undefined ? { code: 'NoSuchKey' } : { code: '', etag, size: Number(textOf(text, 'Size')) }
+        return etag === undefined
+          ? { code: 'NoSuchKey' }
+          : { code: '', etag, size: Number(textOf(text, 'Size')), storageClass: textOf(text, 'StorageClass') }
       const until = header('x-amz-object-lock-retain-until-date')
       return {
         code: '',
@@ -174,6 +178,7 @@ export function toldBy({ status, code, headers, body, whole }: Answer, operation
         ),
         retention: until === undefined ? 0 : (Date.parse(until) - RETENTION_MS) / DAY_MS,
         hold: header('x-amz-object-lock-legal-hold') === 'ON',
+        storageClass: header(CLASS) ?? 'STANDARD',
       }
     }
     case 'getTags':
@@ -189,7 +194,13 @@ export function toldBy({ status, code, headers, body, whole }: Answer, operation
         code: '',
         versions: [...text.matchAll(/<(Version|DeleteMarker)>(.*?)<\/\1>/g)].map(([, kind, inner = '']) => ({
           versionId: textOf(inner, 'VersionId')!,
-          ...(kind === 'Version' ? { etag: unquoted(textOf(inner, 'ETag')), size: Number(textOf(inner, 'Size')) } : {}),
+          ...(kind === 'Version'
+            ? {
+                etag: unquoted(textOf(inner, 'ETag')),
+                size: Number(textOf(inner, 'Size')),
+                storageClass: textOf(inner, 'StorageClass'),
+              }
+            : {}),
         })),
       }
     case 'copyPart':

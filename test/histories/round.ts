@@ -9,7 +9,7 @@ import { bytesOf } from './content.ts'
 import { type BucketKind, type Choice, Draw } from './draw.ts'
 import type { State } from './model.ts'
 import { type Entry, type Operation, READS, type Told } from './operations.ts'
-import { LABEL, type Place, requestOf, textOf, toldBy, type Upload } from './requests.ts'
+import { CLASS, given, LABEL, type Place, requestOf, textOf, toldBy, type Upload } from './requests.ts'
 
 /** Sends a request to one of the nodes. @param what the kind of the request, for statistics */
 export type Send = (what: string, call: Call) => Promise<Answer>
@@ -26,6 +26,10 @@ export interface RoundOptions extends Place {
   without?: readonly Choice[]
   /** Whether the clients also use HEAD, listings of keys and listings of parts. @default false */
   looks?: boolean
+  /** Whether some writes name a storage class. @default false */
+  classes?: boolean
+  /** See State. */
+  movesTo?: string
   /** How long each of the last reads is tried again while nodes do not answer. @default 600_000 */
   readPatienceMs?: number
 }
@@ -42,21 +46,22 @@ export class Round implements History {
   #uploads = 0
 
   constructor(options: RoundOptions) {
-    const { kind, bucket, prefix, dayMs, keys = {}, random, without, looks } = options
+    const { kind, bucket, prefix, dayMs, keys = {}, random, without, looks, classes, movesTo } = options
     const versioning = (
       { plain: 'Off', switching: 'Off', versioned: 'Enabled', locked: 'Enabled', suspended: 'Suspended' } as const
     )[kind]
-    this.initial = { versioning, switches: kind === 'switching', keys, held: {} }
+    this.initial = { versioning, switches: kind === 'switching', movesTo, keys, held: {} }
     this.dayMs = dayMs
     this.place = { bucket, prefix }
     this.#options = options
-    this.#draw = new Draw(random, this.entries, { kind, expires: dayMs !== null, without, looks })
+    this.#draw = new Draw(random, this.entries, { kind, expires: dayMs !== null, without, looks, classes })
   }
 
   async play(): Promise<void> {
-    const { random } = this.#options
-    // Some rounds last for some days of the lifecycle rule.
-    const pauseMs = this.dayMs !== null && random.chance(0.15) ? this.dayMs / 2 : 0
+    const { random, movesTo } = this.#options
+    // Some rounds last for some days of the lifecycle rules. Objects move when a day ends, so their rounds outlast one.
+    const share = random.chance(0.15) ? 1 / 2 : movesTo === undefined ? 0 : 1 / 5
+    const pauseMs = (this.dayMs ?? 0) * share
     await this.#ask('first', this.#draw.operation('put'))
     await Promise.all(Array.from({ length: random.between(2, 4) }, (_, i) => this.#client(`client ${i + 1}`, pauseMs)))
     await this.readAll()
@@ -114,13 +119,13 @@ export class Round implements History {
   async #upload(client: string): Promise<Told | null> {
     const { send, random, bucket, prefix } = this.#options
     const draw = this.#draw
-    const [key, label, isCopied] = [draw.key(), draw.label(), random.chance(0.5)]
+    const [key, label, isCopied, storageClass] = [draw.key(), draw.label(), random.chance(0.5), draw.storageClass()]
     const path = s3Path(bucket, prefix + key)
     const begun = await send('createUpload', {
       method: 'POST',
       path,
       query: { uploads: '' },
-      headers: { [LABEL]: label },
+      headers: given({ [LABEL]: label, [CLASS]: storageClass }),
     })
     if (begun.status !== 200 || !begun.whole) return null
     const upload: Upload = { key, uploadId: textOf(begun.body.toString(), 'UploadId')!, etags: [] }
@@ -145,7 +150,16 @@ export class Round implements History {
       if (isCopied) etags.push(told.digest!)
       told = await this.#ask(
         client,
-        { kind: 'complete', key, upload: name, before: parts.flat(), isCopied, label, condition: draw.condition(key) },
+        {
+          kind: 'complete',
+          key,
+          upload: name,
+          before: parts.flat(),
+          isCopied,
+          label,
+          condition: draw.condition(key),
+          storageClass,
+        },
         upload,
       )
     }
@@ -155,7 +169,9 @@ export class Round implements History {
 
   /** No other client uses the upload, so its listing needs no model. */
   async #checkParts(path: string, { uploadId, etags }: Upload): Promise<void> {
-    const { body } = await this.#options.send('listParts', { method: 'GET', path, query: { uploadId } })
+    const { status, body } = await this.#options.send('listParts', { method: 'GET', path, query: { uploadId } })
+    // `send` judges whether a request may fail.
+    if (status === 0 || status >= 500) return
     const digestsIn = (text: string): string[] => text.match(/(?<="|&quot;|<ETag>)[\da-f]{32}/g) ?? []
     assert.deepEqual(digestsIn(body.toString()), digestsIn(etags.join()), `the parts of ${path}`)
   }
