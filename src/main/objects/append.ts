@@ -8,6 +8,7 @@ import type { Native } from '../../shared/native.ts'
 import type { Checksum, Encryption, ObjectHead } from '../metadata/contract.ts'
 import { DEFAULT_CHECKSUM, isCrc } from './assemble.ts'
 import { openBody, type WrittenBody } from './body-writer.ts'
+import { classChanged } from './commit-sealed.ts'
 import type { BodySink, BodySpec, PutObjectRequest, PutObjectResult } from './contract.ts'
 import { openDataKey } from './encryption.ts'
 import type { MultipartOptions } from './multipart.ts'
@@ -19,7 +20,7 @@ export async function appendTo(
   request: PutObjectRequest,
   offset: number,
 ): Promise<BodySink<PutObjectResult>> {
-  const { metadata, native, keys } = options
+  const { metadata, native, keys, groups } = options
   const { bucket, key, condition, encryption: wanted, userMetadata, tags = {} } = request
   // The caller has checked the condition, but another request may have written the object since then.
   checkWriteCondition(condition, object.etag)
@@ -37,6 +38,7 @@ export async function appendTo(
   }
   const dataKey = openDataKey(bucket, encryption, wanted.kind === 'c' ? wanted : null, keys)
   const target = { bucketId: bucket.id, dataKey, encryption: encryption.kind, storageClass: object.storageClass }
+  let classOfPart = groups.slots.of(object.storageClass).name
   const writer = await openBody(options, target, {
     ...request.body,
     checksum: checksumFor(object.checksum, request.body.checksum),
@@ -55,6 +57,12 @@ export async function appendTo(
           encryption,
           hasSameDataKey: (stored) =>
             haveSameWrapper(stored, encryption) && openDataKey(bucket, stored, null, keys).equals(dataKey),
+          admitClass(stored) {
+            const { name } = groups.slots.of(stored)
+            if (name === classOfPart || part.body.kind === 'inline') return
+            classOfPart = name
+            throw classChanged(name)
+          },
           part,
           missing: part.missing,
           origin: request.origin,

@@ -1,11 +1,12 @@
 /**
  * Commits a body whose shards are durable. Sometimes the body cannot be committed in its placement group. Its shards
  * are then written into another group and committed there, so the client need not send the body again. This happens in
- * three cases:
+ * four cases:
  * - Too few drives stored their shard for a safe write, but enough to read the body (rule `write-quorum`).
  * - The commit was refused and had no effect: the group was closed meanwhile (rule `group-lock`), or the shards had no
  *   row for so long that they were marked for removal as orphans (rule `orphans`).
  * - The bucket has moved to another database, which has groups of its own (docs/internals/bucket-moves.md).
+ * - The body is appended to an object that has got another storage class meanwhile.
  *
  * Orphan collection later removes the shards in the old group. If they cannot be read, the request fails.
  */
@@ -24,12 +25,19 @@ export interface SealedPlace {
 
 type Storage = Pick<BodyWriterOptions, 'native' | 'groups' | 'groupsIn'>
 
+/** Where a refused body must go. Without a field, that stays as it is. */
+interface Redirection {
+  /** The number of the database that the bucket has moved to. */
+  database?: number
+  storageClass?: string
+}
+
 /**
  * The maximum number of attempts to commit a body. After a refusal, the body moves to another placement group, so the
  * second attempt normally succeeds.
  */
 const MAX_ATTEMPTS = 3
-const REFUSALS: readonly unknown[] = ['placement-group-closed', 'condemned']
+const REFUSALS: readonly unknown[] = ['placement-group-closed', 'condemned', 'class-changed']
 /** Moving a blob needs no data key, because encrypted bytes are moved without decrypting them. */
 const NO_KEY = Buffer.alloc(0)
 /** After drives have failed during an upload, this is how long to wait for a placement group without these drives. */
@@ -59,8 +67,8 @@ async function commitBlob<Result>(
   write: (written: WrittenBody) => Promise<Result>,
 ): Promise<Result> {
   const leases: GroupLease[] = []
-  const moved = async (from: WrittenBody, database?: number): Promise<WrittenBody> => {
-    const { body, lease } = await intoAnotherGroup(storage, place, from, database)
+  const moved = async (from: WrittenBody, to: Redirection = {}): Promise<WrittenBody> => {
+    const { body, lease } = await intoAnotherGroup(storage, place, from, to)
     leases.push(lease)
     return body
   }
@@ -71,7 +79,7 @@ async function commitBlob<Result>(
         return await write(now)
       } catch (error) {
         if (attempt === MAX_ATTEMPTS || !isRefusal(error)) throw error
-        now = await moved(now, error.details['database'] as number | undefined)
+        now = await moved(now, error.details)
       }
     }
   } finally {
@@ -79,15 +87,12 @@ async function commitBlob<Result>(
   }
 }
 
-/**
- * Writes the blob again into another placement group.
- * @param database the number of the database that the bucket has moved to; undefined if it has not moved
- */
+/** Writes the blob again into another placement group. */
 async function intoAnotherGroup(
   { native, groups, groupsIn }: Storage,
   { bucketId, encrypted }: SealedPlace,
   from: WrittenBody,
-  database?: number,
+  { database, storageClass }: Redirection,
 ) {
   if (from.body.kind !== 'blob') throw new Error('an inline body lies in no group')
   const { blob } = from.body
@@ -99,12 +104,13 @@ async function intoAnotherGroup(
   // If the group refused the commit, seal it, so that no more uploads begin in it. Do not seal it if the problem was
   // that too few drives stored their shard. New uploads avoid the group anyway while these drives are down, and can use
   // it again when they are back.
-  if (!from.belowQuorum && (database === undefined || databaseOf(blob.pgId) === database)) await into.retire(blob.pgId)
+  const hasRefused = !from.belowQuorum && storageClass === undefined
+  if (hasRefused && (database === undefined || databaseOf(blob.pgId) === database)) await into.retire(blob.pgId)
   const failed = new Set(from.belowQuorum ? from.missing.map(({ index }) => old.members[index]!) : [])
   const deadline = performance.now() + PATIENCE_MS
   let tryUntil = Infinity
   for (;;) {
-    const lease = await livingGroup(into, { ...blob, storageClass: old.storageClass }, failed, deadline)
+    const lease = await livingGroup(into, { ...blob, storageClass: storageClass ?? old.storageClass }, failed, deadline)
     tryUntil = Math.min(tryUntil, performance.now() + TRY_MS)
     const pgId = lease.group.id
     try {
@@ -188,6 +194,12 @@ async function livingGroup(
     await sleep(LOOK_AGAIN_MS)
   }
 }
+
+/** Thrown by the `write` of `commitSealed`, it has the body moved into this class, and `write` called again. */
+export const classChanged = (storageClass: string): AnvilError =>
+  new AnvilError('MetadataUnavailable', 'the object got another storage class during the upload', {
+    details: { reason: 'class-changed', storageClass },
+  })
 
 export const isRefusal = (error: unknown): error is AnvilError =>
   AnvilError.is(error, 'MetadataUnavailable') && REFUSALS.includes(error.details['reason'])

@@ -241,6 +241,38 @@ test('a copy that is made while its source moves stays in its class', async () =
   assert.deepEqual([await placesOf(rig, bucket, 'source'), await placesOf(rig, bucket, 'copy')], [[COOL], [HOT]])
 })
 
+test('a copy that has read its source before the move does not share the moved bytes', async () => {
+  await put(rig, bucket, 'source', DATA)
+  await age(2)
+  const { objects } = rig.metadata
+  const record = (await objects.get(bucket.id, 'source'))!
+  await pass({ transitions: [TO_IA] })
+  assert.equal(await objects.putReference({ ...record, key: 'copy' }, {}), null)
+  await copy('source', 'cool copy', 'STANDARD_IA', 'bucket-default')
+  assert.deepEqual(await placesOf(rig, bucket, 'cool copy'), [COOL])
+})
+
+test('an append that began before the move ends in the new class', async () => {
+  await put(rig, bucket, 'key', DATA, { encryption: { kind: 's3' } })
+  await age(2)
+  const sink = await rig.store.putObject({
+    bucket,
+    key: 'key',
+    headers: {},
+    userMetadata: {},
+    storageClass: 'STANDARD',
+    body: unspecifiedBody(DATA.length, null),
+    encryption: { kind: 'bucket-default' },
+    condition: {},
+    writeOffset: DATA.length,
+  })
+  await pass({ transitions: [TO_IA] })
+  await feed(sink, DATA)
+  assert.deepEqual(await placesOf(rig, bucket, 'key'), [COOL, COOL])
+  await collectOrphans()
+  assert.deepEqual(await rig.get(bucket, 'key'), Buffer.concat([DATA, DATA]))
+})
+
 test('after a failure between two parts, the object is whole, and the next pass moves only the rest', async () => {
   await upload('parts')
   await age(2)

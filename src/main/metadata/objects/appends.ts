@@ -23,6 +23,7 @@ import {
   checksumOf,
   NOT_ENCRYPTED,
   partChecksumColumn,
+  storageClassOf,
 } from './records.ts'
 import { DROP_LISTED_REFERENCES, NOW_MS } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
@@ -38,6 +39,7 @@ type Row = [
   contentId: UploadId,
   body: number,
   partCount: number | null,
+  storageClass: string | null,
 ]
 
 export class Appends {
@@ -62,7 +64,7 @@ export class Appends {
         )
       if (part.body.kind === 'blob') await lockGroupFor(session, bucketId, part.body.blob.blobId, part.body.blob.pgId)
       const [row] = await session.query<Row>(
-        `SELECT size, etag, checksum, attributes, content_id, body, part_count FROM objects
+        `SELECT size, etag, checksum, attributes, content_id, body, part_count, storage_class FROM objects
          WHERE bucket_id = $1 AND key = $2 FOR UPDATE`,
         [bucketId, key],
         'lock-appended',
@@ -81,6 +83,7 @@ export class Appends {
         throw new AnvilError('ConditionalRequestConflict', 'the object was replaced during the append')
       if (size + part.size > MAX_OBJECT_BYTES)
         throw new AnvilError('EntityTooLarge', 'the object would be too large', { details: { max: MAX_OBJECT_BYTES } })
+      request.admitClass?.(storageClassOf(row[7]))
       const uploadId =
         body === BODY_PARTS
           ? await ownManifest(session, bucketId, contentId, size)

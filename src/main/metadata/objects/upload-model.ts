@@ -105,6 +105,8 @@ export interface AppendRequest {
   encryption: Encryption
   /** Whether the object's other encryption has the same data key, wrapped anew. @default it has not */
   hasSameDataKey?(stored: Encryption): boolean
+  /** Gets the object's present storage class inside the transaction, and throws if the part does not lie in it. */
+  admitClass?(stored: string): void
   part: Omit<PartRecord, 'partNumber' | 'modifiedMs'>
   missing: MissingShard[]
   origin?: EventOrigin

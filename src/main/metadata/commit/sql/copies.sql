@@ -7,9 +7,14 @@
 
 -- name: judge_sources
 -- For each row: the present placement group of its blob, and the outcome if the row must be refused. A manifest that
--- has another size has grown since the source was read (../../objects/appends.ts).
+-- has another size has grown since the source was read (../../objects/appends.ts). A blob whose group has another
+-- storage class was moved by a transition since then, and belongs to the source alone (rule `own-class`).
 SELECT s.ord, s.bucket_id, s.key, s.content_id, s.pg_id AS hint, b.pg_id, CASE
   WHEN s.body = {{BODY_BLOB}} AND coalesce(b.refs, 0) = 0 THEN {{OUTCOME.CHANGED}}
+  WHEN s.body = {{BODY_BLOB}} AND b.pg_id <> s.pg_id AND (
+    SELECT present.storage_class <> coalesce(earlier.storage_class, '')
+    FROM placement_groups AS present, placement_groups AS earlier WHERE present.id = b.pg_id AND earlier.id = s.pg_id
+  ) THEN {{OUTCOME.CHANGED}}
   WHEN s.body = {{BODY_BLOB}} AND (
     SELECT true FROM condemned AS c WHERE c.bucket_id = s.bucket_id AND c.blob_id = s.content_id AND c.pg_id = b.pg_id
   ) THEN {{OUTCOME.CONDEMNED}}
