@@ -26,6 +26,7 @@ export const awsCli: Scenario[] = [
   { name: 's3api multipart upload by hand', run: multipart },
   { name: 's3api delete-objects', run: deleteObjects },
   { name: 's3api get-object-attributes', run: attributes },
+  { name: 's3api lifecycle rules with transitions', run: transitionRules },
 ]
 
 async function copySmall(context: Context): Promise<void> {
@@ -312,6 +313,33 @@ async function attributes(context: Context): Promise<void> {
 async function withBucket(context: Context): Promise<Context> {
   await aws(context, 's3', 'mb', `s3://${context.bucket}`)
   return context
+}
+
+async function transitionRules(context: Context): Promise<void> {
+  const bucket = ['--bucket', context.bucket]
+  const Rules = [
+    {
+      ID: 'cool down',
+      Filter: { ObjectSizeGreaterThan: 4096 },
+      Status: 'Enabled',
+      Transitions: [{ Days: 0, StorageClass: 'STANDARD_IA' }],
+      NoncurrentVersionTransitions: [{ NoncurrentDays: 1, StorageClass: 'STANDARD_IA', NewerNoncurrentVersions: 2 }],
+    },
+  ]
+  await json(context, 'create-bucket', ...bucket)
+  await json(
+    context,
+    'put-bucket-lifecycle-configuration',
+    ...bucket,
+    '--lifecycle-configuration',
+    JSON.stringify({ Rules }),
+  )
+  assertEqual(
+    await json(context, 'get-bucket-lifecycle-configuration', ...bucket, '--query', 'Rules'),
+    Rules,
+    'the rules',
+  )
+  await json(context, 'delete-bucket', ...bucket)
 }
 
 function aws(context: Context, ...args: string[]): Promise<string> {

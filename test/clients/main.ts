@@ -1,6 +1,6 @@
 /**
  * `npm run test:clients [-- CLIENT…]`: real clients against a real Anvil, with one drive and with six. With ENDPOINT,
- * AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY set, against that server instead.
+ * AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY set, against that server instead. It must have the class STANDARD_IA.
  */
 import { randomBytes } from 'node:crypto'
 import fs from 'node:fs/promises'

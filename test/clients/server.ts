@@ -6,7 +6,7 @@ import fs from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePort } from '../support/ports.ts'
-import type { Target } from './context.ts'
+import { runCommand, type Target } from './context.ts'
 
 const READY_TIMEOUT_MS = 900_000 // the first start may build the addon
 const STOP_TIMEOUT_MS = 60_000
@@ -23,29 +23,29 @@ export async function startServer(folder: string, drives: number): Promise<Serve
   const [http, grpc, metrics] = [await freePort(), await freePort(), await freePort()]
   const accessKey = `clients${randomBytes(6).toString('hex')}`
   const secretKey = randomBytes(20).toString('hex')
-  const child = spawn(path.join(root, 'bin', 'anvil'), ['--init-cluster'], {
-    cwd: root,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    env: {
-      ...process.env,
-      HTTP_BIND_ADDR: `127.0.0.1:${http}`,
-      GRPC_BIND_ADDR: `127.0.0.1:${grpc}`,
-      ANVIL_METRICS_BIND_ADDR: `127.0.0.1:${metrics}`,
-      QUIC_BIND_ADDR: '/ip4/127.0.0.1/udp/0/quic-v1',
-      ENABLE_MDNS: 'false',
-      ANVIL_SIGNATURE_V2: 'true',
-      ANVIL_STATE_DIR: path.join(folder, 'state'),
-      ANVIL_DATA_DIRS: Array.from({ length: drives }, (_, i) => path.join(folder, `drive${i + 1}`)).join(','),
-      ANVIL_BOOTSTRAP_ACCESS_KEY: accessKey,
-      ANVIL_BOOTSTRAP_SECRET_KEY: secretKey,
-    },
-  })
+  const anvil = path.join(root, 'bin', 'anvil')
+  const env = {
+    ...process.env,
+    HTTP_BIND_ADDR: `127.0.0.1:${http}`,
+    GRPC_BIND_ADDR: `127.0.0.1:${grpc}`,
+    ANVIL_METRICS_BIND_ADDR: `127.0.0.1:${metrics}`,
+    QUIC_BIND_ADDR: '/ip4/127.0.0.1/udp/0/quic-v1',
+    ENABLE_MDNS: 'false',
+    ANVIL_SIGNATURE_V2: 'true',
+    ANVIL_STATE_DIR: path.join(folder, 'state'),
+    ANVIL_DATA_DIRS: Array.from({ length: drives }, (_, i) => path.join(folder, `drive${i + 1}`)).join(','),
+    ANVIL_BOOTSTRAP_ACCESS_KEY: accessKey,
+    ANVIL_BOOTSTRAP_SECRET_KEY: secretKey,
+  }
+  const child = spawn(anvil, ['--init-cluster'], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'], env })
   const logFile = path.join(folder, 'server.log')
   const log = await fs.open(logFile, 'w')
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => void log.appendFile(chunk))
   const endpoint = `http://127.0.0.1:${http}`
   try {
     await ready(child, endpoint)
+    // Lifecycle rules may name only a class that is defined.
+    await runCommand(anvil, ['admin', 'class', 'set', 'STANDARD_IA', '--code', 'auto'], { cwd: root, env })
   } catch (error) {
     child.kill('SIGKILL')
     throw new Error(`${(error as Error).message}\n${await fs.readFile(logFile, 'utf8')}`, { cause: error })

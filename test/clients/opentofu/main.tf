@@ -48,6 +48,28 @@ resource "aws_s3_bucket_lifecycle_configuration" "data" {
     expiration { days = 30 }
     noncurrent_version_expiration { noncurrent_days = 7 }
     abort_incomplete_multipart_upload { days_after_initiation = 2 }
+    transition {
+      days          = 10
+      storage_class = "STANDARD_IA"
+    }
+    noncurrent_version_transition {
+      noncurrent_days = 3
+      storage_class   = "STANDARD_IA"
+    }
+  }
+  rule {
+    id     = "cool"
+    status = "Enabled"
+    filter { object_size_greater_than = 4096 }
+    transition {
+      days          = 0
+      storage_class = "STANDARD_IA"
+    }
+    noncurrent_version_transition {
+      noncurrent_days           = 1
+      newer_noncurrent_versions = 2
+      storage_class             = "STANDARD_IA"
+    }
   }
   depends_on = [aws_s3_bucket_versioning.data]
 }
