@@ -5,14 +5,17 @@
  *   npm run sim:placement                                   6, 60, 1,000 and 16,000 drives
  *   npm run sim:placement -- --hosts 1000 --drives 16       one cluster
  *   npm run sim:placement -- --hosts 10 --written 8         until the average drive holds 8 TiB
+ *   npm run sim:placement -- --hosts 1000 --ssds 2          two of each host's drives are SSDs, with a class of their own
  */
 import { parseArgs } from 'node:util'
-import { play, type Outcome } from './scenario.ts'
+import { play, straysIn, type Outcome } from './scenario.ts'
 
 const { values } = parseArgs({
   options: {
     hosts: { type: 'string' },
     drives: { type: 'string', default: '16' },
+    /** So many of a host's drives are SSDs of 4 TiB. */
+    ssds: { type: 'string' },
     /** TiB on the average drive, with parity. Drives have 16 TiB. */
     written: { type: 'string', default: '4' },
     /**
@@ -23,7 +26,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: '1' },
   },
 })
-function positive(name: 'hosts' | 'drives' | 'written' | 'writers' | 'seed'): number {
+function positive(name: 'hosts' | 'drives' | 'ssds' | 'written' | 'writers' | 'seed'): number {
   const value = Number(values[name])
   if (!(value > 0)) throw new Error(`--${name} takes a positive number`)
   return value
@@ -50,7 +53,7 @@ const columns: [string, (outcome: Outcome) => string][] = [
   ['open groups', ({ written }) => `${written.open}`],
   ['drives that share an open group with a drive', ({ written }) => written.openNeighbours.toFixed(0)],
   ['drives that share any group with a drive', ({ written }) => written.neighbours.toFixed(0)],
-  ['probability that m + 1 lost drives lose a group', ({ written }) => written.lossProbability.toPrecision(2)],
+  ['probability that m + 1 lost drives lose a group', ({ written }) => written.lossProbability?.toPrecision(2) ?? '-'],
   ['a host joins: open groups that stay', ({ joined }) => percent(joined.kept)],
   ['rebalancing: moved, of the least', ({ joined }) => percent(joined.movedOfLeast)],
   ['after it: least / median / most', ({ joined }) => spread(joined)],
@@ -59,6 +62,8 @@ const columns: [string, (outcome: Outcome) => string][] = [
   ['after it: least / median / most', ({ died }) => spread(died)],
   ['after it: drives that share any group with a drive', ({ died }) => died.neighbours.toFixed(0)],
   ['a host is drained: moved, of what it held', ({ drained }) => percent(drained.movedOfLeast)],
+  ['after it: least / median / most', ({ drained }) => spread(drained)],
+  ['shards on the wrong kind', (outcome) => `${straysIn(outcome)}`],
   ['CPU time: choice of the code', ({ cpu }) => ms(cpu.codeMs)],
   ['CPU time: what all slots of a node want', ({ cpu }) => ms(cpu.wantedMs)],
   ['CPU time: plan of a rebalancing', ({ cpu }) => ms(cpu.balanceMs)],
@@ -66,18 +71,14 @@ const columns: [string, (outcome: Outcome) => string][] = [
   ['CPU time: one move', ({ cpu }) => ms(cpu.moveMs)],
 ]
 
-const outcomes: [string, Outcome][] = []
+const ssdsPerHost = values.ssds === undefined ? 0 : positive('ssds')
+const outcomes: Outcome[] = []
 for (const [hosts, drivesPerHost] of clusters) {
-  const outcome = await play({
-    hosts,
-    drivesPerHost,
-    writtenTib: positive('written'),
-    writers: positive('writers'),
-    seed: positive('seed'),
-  })
-  outcomes.push([`${(hosts * drivesPerHost).toLocaleString('en')} drives`, outcome])
+  const [writtenTib, writers, seed] = [positive('written'), positive('writers'), positive('seed')]
+  outcomes.push(...(await play({ hosts, drivesPerHost, ssdsPerHost, writtenTib, writers, seed })))
 }
-console.log(`| | ${outcomes.map(([name]) => name).join(' | ')} |`)
+const nameOf = ({ written, kind }: Outcome): string => `${written.drives.toLocaleString('en')} ${kind ?? 'drives'}`
+console.log(`| | ${outcomes.map(nameOf).join(' | ')} |`)
 console.log(`|---|${'---|'.repeat(outcomes.length)}`)
-for (const [name, show] of columns)
-  console.log(`| ${name} | ${outcomes.map(([, outcome]) => show(outcome)).join(' | ')} |`)
+for (const [name, show] of columns) console.log(`| ${name} | ${outcomes.map(show).join(' | ')} |`)
+if (outcomes.some((outcome) => straysIn(outcome) > 0)) process.exitCode = 1

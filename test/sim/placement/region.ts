@@ -4,10 +4,11 @@
  */
 import type { PgId, BlobId, DriveId } from '../../../src/shared/ids.ts'
 import { TIB } from '../../../src/shared/limits.ts'
+import type { StorageClass } from '../../../src/shared/s3/storage-classes.ts'
 import type { PlacementGroup } from '../../../src/main/metadata/contract.ts'
 import type { PlacementDrive } from '../../../src/main/placement/erasure-code.ts'
 import { PlacementGroups, type DriveView } from '../../../src/main/placement/groups.ts'
-import { fullGroupBytes, Slots, wholeSteps } from '../../../src/main/placement/slots.ts'
+import { fullGroupBytes, wholeSteps } from '../../../src/main/placement/slots.ts'
 
 /** The upkeep comes after so many steps of the turns. */
 const UPKEEP_EVERY = 8
@@ -16,6 +17,10 @@ export interface RegionOptions {
   hosts: number
   drivesPerHost: number
   driveTib: number
+  /** So many of a host's drives are SSDs, and the others spinning disks. 0: the drives have no kind. */
+  ssdsPerHost: number
+  ssdTib: number
+  classes: readonly StorageClass[]
   /** How many nodes write. Each has its own cache of open groups. */
   writers: number
   random: () => number
@@ -40,7 +45,8 @@ export class Region {
     this.#options = options
     this.join(options.hosts)
     const table = {
-      open: (k: number, m: number, members: DriveId[]) => Promise.resolve(this.#find(k, m, members)),
+      open: (k: number, m: number, members: DriveId[], storageClass = 'STANDARD') =>
+        Promise.resolve(this.#find(k, m, members, storageClass)),
       get: (id: PgId) => Promise.resolve(this.groups.get(id) ?? null),
       seal: (id: PgId) => Promise.resolve(this.seal(id)),
     }
@@ -49,7 +55,7 @@ export class Region {
         new PlacementGroups({
           metadata: { groups: table },
           native: { setPg() {}, forgetPg() {} },
-          view: () => ({ ...this.#view, nodeId: `node${i}` }),
+          view: () => ({ ...this.#view, nodeId: `node${i}`, classes: options.classes }),
           erasureCode: 'auto',
           allowUnprotectedWrites: false,
         }),
@@ -66,14 +72,15 @@ export class Region {
   }
 
   join(hosts: number): PlacementDrive[] {
-    const { drivesPerHost, driveTib, random } = this.#options
+    const { drivesPerHost, driveTib, ssdsPerHost, ssdTib, random } = this.#options
     const joined = Array.from({ length: hosts }, () => {
       const nodeId = `node${this.#hosts++}`
-      return Array.from({ length: drivesPerHost }, (): PlacementDrive => ({
+      return Array.from({ length: drivesPerHost }, (_, i): PlacementDrive => ({
         driveId: hex(random, 32),
         nodeId,
         zone: '',
-        totalBytes: driveTib * TIB,
+        totalBytes: (i < ssdsPerHost ? ssdTib : driveTib) * TIB,
+        ...(ssdsPerHost > 0 && { kind: i < ssdsPerHost ? 'ssd' : 'hdd' }),
       }))
     }).flat()
     this.see([...this.drives, ...joined])
@@ -90,13 +97,20 @@ export class Region {
     }
   }
 
-  /** Writes so many bytes, without parity, from all writers in turn. */
-  async write(bytes: number): Promise<void> {
+  /** Writes so many bytes of each class, without parity, from all writers in turn. The classes advance together. */
+  async write(bytesOfClasses: ReadonlyMap<string, number>): Promise<void> {
     const { random } = this.#options
     const fullBytes = fullGroupBytes(this.drives)
     const blobBytes = fullBytes / 4
-    for (let written = 0, turn = 0; written < bytes; written += blobBytes, turn++) {
-      const { group, release } = await this.writers[turn % this.writers.length]!.take(hex(random, 32) as BlobId)
+    const classes = [...bytesOfClasses].map(([name, bytes]) => ({ name, bytes, written: 0 }))
+    for (let turn = 0; ; turn++) {
+      const next = classes.reduce((a, b) => (a.written / a.bytes <= b.written / b.bytes ? a : b))
+      if (next.written >= next.bytes) return
+      next.written += blobBytes
+      const { group, release } = await this.writers[turn % this.writers.length]!.take(
+        hex(random, 32) as BlobId,
+        next.name,
+      )
       release()
       const row = this.groups.get(group.id)!
       row.bytes += blobBytes
@@ -115,21 +129,30 @@ export class Region {
    * Writes as if all nodes wrote as much: each slot fills a group, and then chooses again. With many drives, this is
    * much faster than `write`.
    */
-  fill(bytes: number): void {
-    const plan = this.writers[0]!.code!
+  fillSlots(bytesOfClasses: ReadonlyMap<string, number>): void {
     const fullBytes = fullGroupBytes(this.drives)
-    for (let left = bytes; left > 0;) {
-      const slots = new Slots(this.drives, plan, wholeSteps(this.#turns))
-      const written = Math.min(fullBytes, left / slots.count)
-      left -= written * slots.count
-      for (let slot = 0; slot < slots.count; slot++) {
-        const group = this.#find(plan.k, plan.m, [...slots.winners(slot)] as DriveId[])
-        group.bytes += written
-        if (left > 0) this.seal(group.id)
+    for (let left = 1; left > 0;) {
+      const { slots: all } = this.writers[0]!
+      const classes = [...bytesOfClasses].map(([name, bytes]) => {
+        const { slots, plan } = all.of(name)
+        return { name, slots: slots!, plan: plan!, bytesPerSlot: bytes / slots!.count }
+      })
+      // Until the groups of the busiest class are full. Those of the other class stay open, unless their slots turn.
+      const most = Math.max(...classes.map(({ bytesPerSlot }) => bytesPerSlot))
+      const share = Math.min(left, fullBytes / most)
+      left -= share
+      for (const { name, slots, plan, bytesPerSlot } of classes) {
+        for (let slot = 0; slot < slots.count; slot++) {
+          const group = this.#find(plan.k, plan.m, [...slots.winners(slot)] as DriveId[], name)
+          group.bytes += bytesPerSlot * share
+          if (left === 0 || (bytesPerSlot < most && group.bytes < fullBytes)) continue
+          this.seal(group.id)
+          this.#turns += all.plain.slots!.turnsPerFullGroup
+        }
       }
-      if (left > 0) this.#turns += slots.turnsPerFullGroup * slots.count
+      this.see(this.drives)
+      this.#upkeep()
     }
-    this.see(this.drives)
   }
 
   seal(id: PgId): void {
@@ -151,9 +174,9 @@ export class Region {
     for (const group of this.openGroups) if (!this.writers[0]!.slots.wants(group)) this.seal(group.id)
   }
 
-  #find(k: number, m: number, members: DriveId[]): PlacementGroup {
+  #find(k: number, m: number, members: DriveId[], storageClass: string): PlacementGroup {
     this.asked++
-    const open = this.#open.get(keyOf({ k, m, members }))
+    const open = this.#open.get(keyOf({ k, m, members, storageClass }))
     if (open !== undefined) return open
     const group: PlacementGroup = {
       id: ++this.#lastId as PgId,
@@ -166,7 +189,7 @@ export class Region {
       openedMs: 0,
       incoming: null,
       fullCopies: false,
-      storageClass: 'STANDARD',
+      storageClass,
     }
     this.groups.set(group.id, group)
     this.#open.set(keyOf(group), group)
@@ -174,4 +197,5 @@ export class Region {
   }
 }
 
-const keyOf = ({ k, m, members }: Pick<PlacementGroup, 'k' | 'm' | 'members'>): string => `${k}+${m} ${members.join()}`
+const keyOf = ({ k, m, members, storageClass }: Pick<PlacementGroup, 'k' | 'm' | 'members' | 'storageClass'>): string =>
+  `${storageClass} ${k}+${m} ${members.join()}`
