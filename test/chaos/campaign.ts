@@ -2,6 +2,7 @@
 import { CreateBucketCommand } from '@aws-sdk/client-s3'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HistoryLoad, SHORT_DAYS } from '../histories/load.ts'
+import { TransitionCounts } from '../histories/movers.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { HOST_A } from '../hosts/network.ts'
 import { startPostgres } from '../support/postgres.ts'
@@ -16,6 +17,7 @@ import { postgresFaults } from './faults/postgres.ts'
 import { operatorFaults } from './faults/operators.ts'
 import { processFaults } from './faults/processes.ts'
 import { snapshotFaults } from './faults/snapshots.ts'
+import { moverKilled } from './faults/transitions.ts'
 import { Findings } from './findings.ts'
 import { MemoryWatch, readLogs } from './health.ts'
 import type { ChaosNetwork } from './network.ts'
@@ -32,6 +34,8 @@ export interface CampaignOptions {
   perSecond: number
   /** One fault of so many comes alone, and lasts until the verdict names it. 0: none does. */
   judged: number
+  /** The share of the time before storage classes are defined. 1: they never are. */
+  plain: number
   /** Names of the faults that may come. Empty: all. */
   faults: readonly string[]
   network: ChaosNetwork | null
@@ -65,9 +69,11 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
   const store = new CheckedStore(cluster.nodes, findings, weather)
   const stage = new Stage({ cluster, globalDatabase, store, findings, weather, network, smallDrive })
   const memory = new MemoryWatch(cluster.nodes, MEMORY_BOUND_BYTES, findings)
+  const transitions = new TransitionCounts(cluster)
   const timers: NodeJS.Timeout[] = []
   try {
     await cluster.first.s3().send(new CreateBucketCommand({ Bucket: BUCKET }))
+    await stage.classes.setKinds(stage.all)
     const histories = historyLoad(stage, seed)
     await histories.start()
     const load = new Workload({
@@ -75,19 +81,21 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
       random: new Random(seed * 7919 + 1),
       perSecond: options.perSecond,
       targets: () => stage.targets,
+      storageClass: (random) => stage.classes.draw(random),
     })
     timers.push(
       setInterval(() => void stage.hurry(), HURRY_MS),
       setInterval(() => store.checkHistories(beganMs), CHECK_MS),
     )
     stage.verdicts.watch()
-    const losers = await playFaults(options, stage, beganMs)
+    const losers = await playFaults(options, stage, histories, beganMs)
     console.log(`${at(beganMs)} the faults are over; the load goes on for a while`)
     await sleep(30_000)
     await Promise.all([load.stop(), histories.stop()])
     stage.verdicts.stop()
     const { named, clean, samples, slowestNamedMs, slowestCleanMs } = stage.verdicts.counts
     await checkEnding(stage, store, histories)
+    if (stage.classes.isDefined && transitions.of('objects') === 0) findings.add('no transition', transitions.text)
     store.checkHistories(beganMs)
     const errors = readLogs(cluster.nodes, findings)
     const failed = weather.outcomes.filter(isFailure).length
@@ -98,6 +106,7 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
         `${weather.outcomes.length} requests, ${failed} of them refused or unanswered; ${load.skipped} not begun; ${store.values.count} values of ${store.histories.size} keys`,
         `verdicts: ${named} awaited (${slowestNamedMs} ms at most), ${clean} times clean after the repair (${slowestCleanMs} ms at most), ${samples} samples`,
         `${histories.rounds.length} histories of every operation were right`,
+        transitions.text,
         ...Object.entries(store.counts)
           .toSorted(([a], [b]) => (a < b ? -1 : 1))
           .map(([what, count]) => `  ${count} × ${what}`),
@@ -112,6 +121,7 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
   } finally {
     timers.forEach((timer) => clearInterval(timer))
     memory.stop()
+    transitions.stop()
     stage.close()
     if (smallDrive !== null) await unmount(cluster, smallDrive)
     await cluster.dispose()
@@ -181,11 +191,13 @@ async function unmount(cluster: TestCluster, smallDrive: number): Promise<void> 
 
 /** One after the other, sometimes two at once. Answers those after which requests were slow to go on. */
 async function playFaults(
-  { seed, minutes, faults, judged }: CampaignOptions,
+  { seed, minutes, faults, judged, plain }: CampaignOptions,
   stage: Stage,
+  histories: HistoryLoad,
   beganMs: number,
 ): Promise<string[]> {
   const endMs = performance.now() + minutes * 60_000
+  let classesMs = plain < 1 ? performance.now() + plain * minutes * 60_000 : Infinity
   const losers: string[] = []
   const running = new Set<Promise<void>>()
   const known = [
@@ -196,14 +208,23 @@ async function playFaults(
     ...operatorFaults,
     ...snapshotFaults,
     claimedLoss,
+    ...(plain < 1 ? [moverKilled] : []),
   ].filter(
     (fault) =>
       (fault.possible?.(stage) ?? true) && (faults.length === 0 || faults.some((name) => fault.name.includes(name))),
   )
+  const defineClassesIfDue = async (): Promise<void> => {
+    if (performance.now() < classesMs) return
+    classesMs = Infinity
+    await untilAlone(stage, running)
+    console.log(`${at(beganMs)} ${await stage.classes.define()}`)
+    await histories.useClasses()
+  }
   console.log(`faults: ${known.map(({ name }) => name).join(', ')}`)
   await sleep(3000)
   const deck = new Deck(known, seed)
   for (let turn = 0; performance.now() < endMs; turn++) {
+    await defineClassesIfDue()
     // of its own seed: what was drawn before, and how long it took, changes nothing
     const random = new Random(seed * 100_003 + turn)
     const fault = deck.next(turn, random)
@@ -226,6 +247,7 @@ async function playFaults(
     if (fault.alone === true || !together || running.size >= MAX_FAULTS) await Promise.all(running)
     await sleep(pauseMs)
   }
+  await defineClassesIfDue()
   // the campaign was too short for them
   for (const [i, fault] of [...deck.owed].entries()) {
     await Promise.all(running)

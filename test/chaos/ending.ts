@@ -3,7 +3,10 @@ import { until } from '../support/until.ts'
 import { checkReferences, damagedShards, drivesOf, foundShards, type Sql, wantedShards } from '../e2e/accounting.ts'
 import { status } from '../e2e/status.ts'
 import type { HistoryLoad } from '../histories/load.ts'
+import { untilInPlace } from '../histories/places.ts'
+import { checksOf, VERDICT_MS } from '../support/verdict.ts'
 import { BUCKET, type CheckedStore } from './checked.ts'
+import { DESTINATIONS } from './classes.ts'
 import { list } from './listing.ts'
 import type { Stage } from './stage.ts'
 
@@ -31,6 +34,12 @@ export async function checkEnding(stage: Stage, store: CheckedStore, histories: 
   }
   const sql: Sql = (query) => stage.sql(query)
   await step('full redundancy again', () => stage.untilWhole(QUIET_MS))
+  if (stage.classes.isDefined) {
+    await step('every object lies in its class, on its kind', () =>
+      untilInPlace(stage.cluster, DESTINATIONS, { hurry: () => stage.hurry(), timeoutMs: QUIET_MS }),
+    )
+    await step('every class gets its drives and its code', () => untilClassesMet(stage))
+  }
   await step('uploads that were left behind are aborted', () => abortUploads(store))
   await step('every acknowledged object is read through every node', () => readEverything(stage, store))
   await step('every listing tells the same', async () => {
@@ -91,6 +100,19 @@ async function readEverything(stage: Stage, store: CheckedStore): Promise<string
     }),
   )
   return `${store.histories.size} keys, ${read} reads`
+}
+
+async function untilClassesMet({ cluster }: Stage): Promise<void> {
+  let unmet: string[] = []
+  await until(
+    'no node says class-unmet',
+    async () => {
+      const checks = (await Promise.all(cluster.nodes.map(checksOf))).flat()
+      unmet = checks.flatMap(({ name, details }) => (name === 'class-unmet' ? details : []))
+      return unmet.length === 0
+    },
+    { timeoutMs: VERDICT_MS, everyMs: 1000, detail: () => unmet.join('\n') },
+  )
 }
 
 async function abortUploads(store: CheckedStore): Promise<string> {

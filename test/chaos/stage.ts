@@ -7,6 +7,7 @@ import type { TestPostgres } from '../support/postgres.ts'
 import { until } from '../support/until.ts'
 import { runNow } from '../e2e/status.ts'
 import type { CheckedStore } from './checked.ts'
+import { Classes } from './classes.ts'
 import type { Findings } from './findings.ts'
 import type { ChaosNetwork } from './network.ts'
 import type { Random } from './random.ts'
@@ -18,6 +19,14 @@ const PATIENCE_MS = 180_000
 const MAX_STARTS = 5
 /** At once. */
 const READ_BACK = 20
+
+/** Blobs whose code is narrower than that of the widest open group of their class. */
+const NARROW_BLOBS = `
+  blobs b JOIN placement_groups g ON g.id = b.pg_id JOIN (
+    SELECT DISTINCT ON (storage_class) storage_class, k, m FROM placement_groups WHERE state <= 0 AND NOT full_copies
+    ORDER BY storage_class, m DESC, k DESC
+  ) AS widest ON widest.storage_class IS NOT DISTINCT FROM g.storage_class
+  WHERE b.refs > 0 AND (g.m < widest.m OR (g.m = widest.m AND g.k < widest.k AND NOT g.full_copies))`
 
 export type Row = Record<string, unknown>
 
@@ -35,6 +44,7 @@ export class Stage {
   /** Nodes that a running fault has taken. */
   readonly taken = new Set<number>()
   readonly verdicts = new Verdicts(this)
+  readonly classes = new Classes(this)
   /** Nodes that shall run. */
   readonly #up = new Set<number>()
   readonly #paused = new Set<number>()
@@ -182,18 +192,9 @@ export class Stage {
 
   /** What is below full redundancy. */
   async below(): Promise<{ repairs: number; narrow: number; onLostDrives: number }> {
-    const [code] = await this.sql<{ k: number; m: number }>(
-      'SELECT k, m FROM placement_groups WHERE state = 0 AND NOT full_copies ORDER BY m DESC, k DESC LIMIT 1',
-    )
     return {
       repairs: await this.count('repair_queue'),
-      narrow:
-        code === undefined
-          ? 0
-          : await this.count(
-              'blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND (g.m < $1 OR (g.m = $1 AND g.k < $2 AND NOT g.full_copies))',
-              [code.m, code.k],
-            ),
+      narrow: await this.count(NARROW_BLOBS),
       onLostDrives: await this.count(
         'blobs b JOIN placement_groups g ON g.id = b.pg_id WHERE b.refs > 0 AND g.members && ARRAY(SELECT drive_id FROM drives WHERE state = 1)',
       ),

@@ -12,16 +12,26 @@ export interface Value {
   /** Null: not known yet (copies). */
   etag: string | null
   encrypted: boolean
+  /** The class that its write names. */
+  storageClass?: string
 }
 
 export class Values {
   readonly #values: Value[] = []
 
-  make(key: string, size: number, how: { parts?: boolean; encrypted?: boolean } = {}): Value {
+  make(key: string, size: number, how: { parts?: boolean; encrypted?: boolean; storageClass?: string } = {}): Value {
     const id = this.#values.length
     const body = bytes(size, id)
     const etag = how.parts === true ? partsEtag(body) : md5(body)
-    return this.#add({ id, key, size, seed: id, etag, encrypted: how.encrypted ?? false })
+    return this.#add({
+      id,
+      key,
+      size,
+      seed: id,
+      etag,
+      encrypted: how.encrypted ?? false,
+      storageClass: how.storageClass,
+    })
   }
 
   copy(key: string, { size, seed }: Value): Value {
@@ -55,10 +65,11 @@ function partsEtag(body: Buffer): string {
   return `${md5(Buffer.concat(parts.map((part) => Buffer.from(md5(part), 'hex'))))}-${parts.length}`
 }
 
-export const headersOf = ({ id, encrypted }: Value): Record<string, string> => ({
+export const headersOf = ({ id, encrypted, storageClass }: Value): Record<string, string> => ({
   'x-amz-meta-op': String(id),
   'content-type': contentType(id),
   ...(encrypted ? { 'x-amz-server-side-encryption': 'AES256' } : {}),
+  ...(storageClass === undefined ? {} : { 'x-amz-storage-class': storageClass }),
 })
 
 export const contentType = (id: number): string => `application/x-op-${id}`

@@ -44,6 +44,8 @@ export interface WorkloadOptions {
   perSecond: number
   /** Nodes that requests go to now. */
   targets(): readonly number[]
+  /** The class that the next upload names, if any. @default none */
+  storageClass?(random: Random): string | undefined
 }
 
 export class Workload {
@@ -105,6 +107,7 @@ export class Workload {
           store.values.make(this.#hot(), random.between(PART_BYTES, 3 * PART_BYTES), {
             parts: true,
             encrypted: random.chance(0.2),
+            storageClass: this.#options.storageClass?.(random),
           }),
           random.pick(['complete', 'complete', 'complete', 'abort', 'leave']),
         )
@@ -136,7 +139,10 @@ export class Workload {
   #value(key: string): Value {
     const { store, random } = this.#options
     const { from, to } = random.weighted(SIZES)
-    return store.values.make(key, random.between(from, to), { encrypted: random.chance(0.15) })
+    return store.values.make(key, random.between(from, to), {
+      encrypted: random.chance(0.15),
+      storageClass: this.#options.storageClass?.(random),
+    })
   }
 
   async #putOnce(node: number): Promise<void> {

@@ -8,6 +8,7 @@ import type { ClusterStatus__Output } from '../../../src/main/grpc/generated/anv
 import { drivesOf } from '../../../src/main/admin/region.ts'
 import { chooseErasureCode } from '../../../src/main/placement/erasure-code.ts'
 import { status } from '../../e2e/status.ts'
+import type { NodeProcess } from '../../support/node-process.ts'
 import { until } from '../../support/until.ts'
 import type { Random } from '../random.ts'
 import type { Stage } from '../stage.ts'
@@ -42,7 +43,7 @@ const drain: Fault = {
         const node = stage.node(i)
         const { driveId, nodeId } = await identityOf(stage, i)
         const target = kind === 'drive' ? ['drive', driveId] : ['node', nodeId]
-        const { code, stderr } = await node.anvil('admin', 'drain', ...target, '--no-wait')
+        const { code, stderr } = await beginDrain(node, target)
         if (code !== 0 && stderr.includes('cannot be drained')) return stderr.trim()
         if (code !== 0) throw new Error(stderr)
         if (cancelMs !== null) {
@@ -91,7 +92,7 @@ const rebalancing: Fault = {
         const node = stage.node(i)
         const { driveId } = await identityOf(stage, i)
         // It may be refused while others are away.
-        await node.anvil('admin', 'drain', 'drive', driveId, '--no-wait')
+        await beginDrain(node, ['drive', driveId])
         await stage.sleep(drainedMs)
         await node.admin('drain', 'drive', driveId, '--cancel')
         await untilUsed(stage, i)
@@ -176,6 +177,7 @@ const zone: Fault = {
       nodes,
       survivable: true,
       async play() {
+        if (!(await stage.classes.allowZone(i, to))) return 'left out, because a class would lose its kind for good'
         await stage.stop(i)
         env['ANVIL_ZONE'] = to
         await stage.start(i)
@@ -227,6 +229,13 @@ async function disturb(stage: Stage, asked: number, other: number, { rates, kill
 async function all(...work: Promise<unknown>[]): Promise<void> {
   const failed = (await Promise.allSettled(work)).find((result) => result.status === 'rejected')
   if (failed !== undefined) throw failed.reason
+}
+
+/** A kind may have no drive to spare for its class. The drain is forced if that alone stands against it. */
+async function beginDrain(node: NodeProcess, target: readonly string[]): ReturnType<NodeProcess['anvil']> {
+  const command = ['admin', 'drain', ...target, '--no-wait']
+  const outcome = await node.anvil(...command)
+  return outcome.stderr.includes('the other drives could not carry') ? node.anvil(...command, '--force') : outcome
 }
 
 async function identityOf(stage: Stage, i: number): Promise<{ driveId: string; nodeId: string }> {
@@ -291,6 +300,7 @@ async function startNewHost(stage: Stage, i: number, other: number): Promise<voi
   for (const name of readdirSync(node.drives[0]!)) rmSync(join(node.drives[0]!, name), { recursive: true, force: true })
   node.env['BOOTSTRAP_ADDRS'] = stage.cluster.addressOf(stage.node(other))
   await stage.start(i)
+  await stage.classes.setKinds([i])
 }
 
 /** `anvil cluster status` must say that any one node or zone may be lost, if that holds for new objects. */

@@ -5,7 +5,7 @@ import type { Random } from '../random.ts'
 import type { Stage } from '../stage.ts'
 import { type Fault, freeNodes, named, type Planned } from './fault.ts'
 
-/** Two of six may go. */
+/** Every code of the campaign has two parity shards. */
 const LOSSES = 2
 
 const kill: Fault = {
