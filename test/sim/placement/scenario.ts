@@ -180,7 +180,8 @@ function empty(region: Region, tiers: readonly Tier[], nodeId: string, why: 'gon
     classes: new Map(
       slots.input.classes.map((definition) => {
         const own = slots.of(definition.name)
-        return [definition.name, { ...newGroupsOf(own), definition, isCarried: own.isCarried }]
+        const { isCarried, isOnKind, parity } = own
+        return [definition.name, { ...newGroupsOf(own), definition, isCarried, isOnKind, parity }]
       }),
     ),
   }
