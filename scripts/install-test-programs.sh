@@ -56,6 +56,18 @@ fi
 if command -v python3 >/dev/null && [ ! -x .cache/hub-2/bin/hf ]; then
   { python3 -m venv .cache/hub-2 && .cache/hub-2/bin/pip install --quiet huggingface_hub==2.8.0; } >/dev/null 2>&1 || echo 'huggingface_hub 2 could not be installed'
 fi
+# The versions of Hugging Face's clients that people have pinned, and llama.cpp.
+for version in 0.20.3 0.26.5 0.36.2; do
+  if [ -x .cache/hub-2/bin/pip ] && [ ! -d ".cache/hub-0/$version" ]; then
+    .cache/hub-2/bin/pip install --quiet --target ".cache/hub-0/$version" "huggingface_hub==$version" >/dev/null 2>&1 || echo "huggingface_hub $version could not be installed"
+  fi
+done
+if [ ! -d .cache/hub-js/node_modules/hub-2 ]; then
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix .cache/hub-js hub-0@npm:@huggingface/hub@0.13.0 hub-1@npm:@huggingface/hub@1.0.0 hub-2@npm:@huggingface/hub@2.17.11 >/dev/null 2>&1 || echo '@huggingface/hub could not be installed'
+fi
+if command -v micromamba >/dev/null && [ ! -x .cache/llama/bin/llama-cli ]; then
+  micromamba create -y -q -p "$PWD/.cache/llama" -c conda-forge 'llama.cpp=9222=cpu*' >/dev/null 2>&1 || echo 'llama.cpp could not be installed'
+fi
 # pg_dump, pg_receivewal and the other client programs of the embedded Postgres' major version.
 if command -v micromamba >/dev/null && [ ! -x .cache/postgres-tools/bin/pg_dump ]; then
   micromamba create -y -q -p "$PWD/.cache/postgres-tools" -c conda-forge postgresql=18 >/dev/null 2>&1 || echo "Postgres' client programs could not be installed"

@@ -64,12 +64,14 @@ export interface HubRequest {
   rawPath: string
   query: Query
   headers: RequestHeaders
-  /** The URL of the request, without its query. */
-  url: string
+  /** The URL of the request, without its query. It is null behind a proxy that does not say whether it has TLS. */
+  url: string | null
   /** It is null if the request has no token. */
   userName: string | null
-  /** Reads the body as a URL-encoded form. */
-  form(): Promise<URLSearchParams>
+  /** Reads the body. */
+  text(): Promise<string>
+  /** Lists folders of the bucket without a check of permissions. The caller must never see the result. */
+  folders: (prefix: string, after: string) => AsyncIterable<string>
   /** Runs GetObject or HeadObject for the caller, with these headers. @throws S3Error, AnvilError */
   read(method: string, key: string, headers?: Record<string, string>): Promise<Answer>
 }

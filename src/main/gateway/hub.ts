@@ -1,6 +1,7 @@
 /** Finds the caller of a request below /-/hf/, and lets features/models answer it with S3's own reads. */
-import { MIB } from '../../shared/limits.ts'
+import { MAX_LIST_KEYS, MIB } from '../../shared/limits.ts'
 import { tokenOfHeader } from '../s3/bearer-token.ts'
+import { isPackedToken } from '../s3/packed-token.ts'
 import { decodePath } from '../s3/percent.ts'
 import { authenticate } from './auth/authenticate.ts'
 import { signInWithToken } from './auth/bearer.ts'
@@ -19,6 +20,9 @@ import { Query } from './request/query.ts'
 export const HUB_PATH = '/-/hf/'
 export const HUB_OPERATION = 'Hub'
 
+/** Anybody can make the hub list folders, so one listing has a limit. */
+const MAX_FOLDER_PAGES = 10
+
 export async function answerHub(components: CallComponents & { hub: Hub }, request: ClientRequest): Promise<Answer> {
   const { head, body } = request.served
   const { method, headers } = head
@@ -29,7 +33,8 @@ export async function answerHub(components: CallComponents & { hub: Hub }, reque
   request.caller = null
   // Clients send their stored login for the real hub to every endpoint. Such a token counts as none.
   const token = tokenOfHeader(headers.get('authorization') ?? '')
-  if (token !== undefined && !token.startsWith('hf_')) await signInWithToken(components, request, token)
+  if (token !== undefined && (isPackedToken(token) || !token.startsWith('hf_')))
+    await signInWithToken(components, request, token)
   const authentication = await authenticate(head, Query.of(''), new RequestSignatures(components, request))
   const { caller } = authentication
   const run = async (operation: AnyOperation, called: RequestHead, key: string): Promise<Answer> =>
@@ -38,17 +43,16 @@ export async function answerHub(components: CallComponents & { hub: Hub }, reque
   admission.take(request, caller)
   await admission.checkShareFor(request, getObject)
   if (method === 'OPTIONS') return run(preflightRequest, head, '')
-  // Behind a proxy with TLS, a link with http would make the client send its token in the clear.
-  const isTls = head.secure || headers.get('x-forwarded-proto') === 'https'
   return hub.answer({
     method,
     headers,
     bucket,
     rawPath: rest.join('/'),
     query: Query.of(head.rawQuery),
-    url: `${isTls ? 'https' : 'http'}://${headers.get('host')}${head.rawPath}`,
+    url: urlOf(head),
     userName: caller?.name ?? null,
-    form: async () => new URLSearchParams((await body.collect(MIB, admission.documentMemory(request))).toString()),
+    text: async () => (await body.collect(MIB, admission.documentMemory(request))).toString(),
+    folders: (prefix, after) => foldersIn(components, bucket, prefix, after),
     read: async (how, key, more = {}) => {
       const inner = innerHead(head, { method: how === 'GET' ? 'GET' : 'HEAD', bucket, key, rawQuery: '' })
       for (const [name, value] of Object.entries(more)) inner.headers.add(name, value)
@@ -57,4 +61,28 @@ export async function answerHub(components: CallComponents & { hub: Hub }, reque
       return run(how === 'GET' ? getObject : headObject, inner, key)
     },
   })
+}
+
+/** Behind a proxy with TLS, a link with http would make the client send its token in the clear. */
+function urlOf({ secure, headers, rawPath }: RequestHead): string | null {
+  const scheme = headers.get('x-forwarded-proto') ?? (headers.has('x-forwarded-for') ? null : secure ? 'https' : 'http')
+  return scheme === 'http' || scheme === 'https' ? `${scheme}://${headers.get('host')}${rawPath}` : null
+}
+
+async function* foldersIn(
+  { directory, store }: CallComponents,
+  bucketName: string,
+  prefix: string,
+  from: string,
+): AsyncGenerator<string> {
+  const bucket = await directory.bucket(bucketName)
+  if (bucket === null) return
+  for (let pages = 0, after = from; pages < MAX_FOLDER_PAGES; pages++) {
+    const page = await store.listObjects({ bucketId: bucket.id, prefix, delimiter: '/', after, limit: MAX_LIST_KEYS })
+    for (const entry of page.entries) {
+      after = entry.kind === 'prefix' ? entry.prefix : entry.key
+      if (entry.kind === 'prefix') yield after
+    }
+    if (!page.truncated) return
+  }
 }

@@ -5,6 +5,7 @@
  */
 import { decodeJwt, errors, jwtVerify, SignJWT } from 'jose'
 import { MAX_CLOCK_SKEW_MS } from '../../shared/limits.ts'
+import { isPackedToken, unpackToken } from './packed-token.ts'
 
 const AUDIENCE = 'anvil'
 const ALGORITHM = 'HS256'
@@ -45,10 +46,10 @@ export const tokenOfHeader = (authorization: string): string | undefined => /^be
 
 /**
  * Reads a token without verifying it. Returns null if it is not a user's token. A token from gRPC's GetAccessToken has
- * the user's token in its claim `user`.
+ * the user's token in its claim `user`. One from `anvil token` is packed.
  */
 export function readBearerToken(text: string): BearerToken | null {
-  const inner = claimsOf(text)['user']
+  const inner = isPackedToken(text) ? unpackToken(text) : claimsOf(text)['user']
   const token = typeof inner === 'string' ? inner : text
   const { aud, sub, iat, exp, session, policy } = claimsOf(token)
   if (typeof sub !== 'string' || typeof iat !== 'number' || typeof exp !== 'number') return null

@@ -86,6 +86,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/mirror-hosts.test.ts',
   'test/e2e/mirror-servers.test.ts',
   'test/e2e/models-cluster.test.ts',
+  'test/e2e/models-pinned-clients.test.ts',
   'test/e2e/models.test.ts',
   'test/e2e/notification-brokers.test.ts',
   'test/e2e/notifications.test.ts',

@@ -1,15 +1,18 @@
 /** Reads one commit from the Hugging Face hub, or from another server with its routes. */
 import http from 'node:http'
 import tls from 'node:tls'
+import { formatAge } from '../../../shared/amounts.ts'
 import { isObject } from '../../../shared/json/is-object.ts'
 import { MIB } from '../../../shared/limits.ts'
 import { tlsFailureText } from '../../../shared/tls/failures.ts'
 import { checkedFile, isSha1, MAX_FILES, MAX_LINE_BYTES, type RepoFile } from '../../features/models/layout.ts'
 import { readBearerToken } from '../../s3/bearer-token.ts'
 import { type S3Client, S3Failure } from '../../s3/client.ts'
+import { isPackedToken } from '../../s3/packed-token.ts'
 import { uriEncode, uriEncodePath } from '../../s3/percent.ts'
 import { type Filter, isWanted } from '../files/filters.ts'
 import { EXIT_REFUSED, EXIT_WRONG_USE, exitCodeOf, FileCommandError } from '../files/outcome.ts'
+import { secondsToWait, withinRateLimit } from './rate-limit.ts'
 import type { Source } from './source.ts'
 import type { StoredRepo } from './stored-repo.ts'
 
@@ -18,7 +21,8 @@ const MAX_PAGES = 2000
 const HUB = (process.env['HF_ENDPOINT']?.trim() || 'https://huggingface.co').replace(/\/+$/, '')
 const TOKEN = process.env['HF_TOKEN']?.trim() ?? ''
 /** HF_TOKEN may still hold a token from `anvil token`. Only an Anvil may get such a token. */
-const SENDS_TOKEN = TOKEN !== '' && (HUB.includes('/-/hf/') || readBearerToken(TOKEN) === null)
+const SENDS_TOKEN =
+  TOKEN !== '' && (HUB.includes('/-/hf/') || (!isPackedToken(TOKEN) && readBearerToken(TOKEN) === null))
 
 export async function hubSource(repo: StoredRepo, revision: string, filters: Filter[]): Promise<Source> {
   const { client, kind, name } = repo
@@ -101,10 +105,12 @@ async function* download(client: S3Client, url: string, from: number, size: numb
 /** Only the hub's own origin gets the token. `fetch` drops the token at a redirect to another origin. */
 async function get({ signal }: S3Client, url: string, headers: Record<string, string>): Promise<Response> {
   if (SENDS_TOKEN && new URL(url).origin === new URL(HUB).origin) headers['authorization'] = `Bearer ${TOKEN}`
-  const answer = await fetch(url, { headers, signal })
+  const answer = await withinRateLimit(HUB, signal, () => fetch(url, { headers, signal }))
   if (answer.ok) return answer
   await answer.body?.cancel()
   const why = `${HUB} answers ${answer.status} (${answer.headers.get('x-error-message') ?? answer.statusText})`
+  const seconds = answer.status === 429 ? secondsToWait(answer.headers) : null
+  if (seconds !== null) throw new FileCommandError(`${why}: run the command again in ${formatAge(seconds * 1000)}`)
   const status = answer.status === 401 ? 403 : answer.status // Both get the exit code of a refusal.
   throw new S3Failure(status, '', status < 429 ? `${why}: check the name, revision and HF_TOKEN` : why)
 }

@@ -13,7 +13,7 @@ import { forEachOf } from '../files/slots.ts'
 import type { ModelOptions } from './commands.ts'
 import { hubSource } from './hub-source.ts'
 import { folderSource } from './source.ts'
-import { isConflict, reposIn, StoredRepo, unchanged, unlessRefused } from './stored-repo.ts'
+import { isConflict, repoNamed, reposIn, type StoredRepo, unchanged, unlessRefused } from './stored-repo.ts'
 import { type FileUpload, HASH_HEADER, hasContent, uploadVerified } from './verified-upload.ts'
 
 /** The attempts for one file: a copy, a download, a retry after a conflict, and a final check. */
@@ -27,7 +27,7 @@ export function store(name: string, bucket: string, folder: string | null, optio
   return inSession(options, async ({ client, signal, fail }) => {
     if (!isPath(revision) || (folder !== null && isSha1(revision)))
       throw new FileCommandError('--revision is not a valid name', EXIT_WRONG_USE)
-    const repo = new StoredRepo(client, bucket, options.repoType, name)
+    const repo = await repoNamed(client, bucket, options.repoType, name)
     const [commits, filters, run] = [await repo.commits(), filtersOf(options), { signal, quiet }]
     const source = await (folder === null ? hubSource(repo, revision, filters) : folderSource(folder, filters, run))
     const { commit, files, sourceFiles, info } = source
@@ -64,7 +64,7 @@ export function store(name: string, bucket: string, folder: string | null, optio
     })
     await repo.changeRefs((refs) => void (isSha1(revision) || refs.set(revision, commit)))
     const place = placeText(repo.place(fileKey(repo, commit, '')))
-    if (json) printJson({ name, revision, commit, place, files: files.length, bytes: whole })
+    if (json) printJson({ name: repo.name, revision, commit, place, files: files.length, bytes: whole })
     else if (!quiet) printLine(`${place} has ${revision}: ${formatCount(files.length, 'file')}, ${formatBytes(whole)}`)
   })
 }

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isRepoName, LayoutError, manifestKey, MAX_MANIFEST_BYTES, NO_ORG } from '../../features/models/layout.ts'
 import { parseManifest, parseRefs } from '../../features/models/layout.ts'
 import { type Manifest, type Refs, refsBytes, refsKey, type Repo, repoPrefix } from '../../features/models/layout.ts'
+import { spellingsOf } from '../../features/models/spellings.ts'
 import { type S3Client, S3Failure } from '../../s3/client.ts'
 import { printNotice } from '../output.ts'
 import { bucketOf } from '../files/change.ts'
@@ -49,6 +50,21 @@ export async function* reposIn(client: S3Client, bucket: string): AsyncGenerator
       }
     }
   }
+}
+
+/** Returns the stored repository whose name differs from `name` at most in case. Otherwise it returns a new one. */
+export async function repoNamed(
+  client: S3Client,
+  place: string,
+  kind: Repo['kind'],
+  name: string,
+): Promise<StoredRepo> {
+  const asGiven = new StoredRepo(client, place, kind, name)
+  async function* folders(prefix: string): AsyncGenerator<string> {
+    for await (const { prefixes } of objectPages(client, asGiven.bucket, prefix, '/')) yield* prefixes
+  }
+  const names = ((await spellingsOf(asGiven, folders).catch(unlessRefused)) ?? []).map((repo) => repo.name)
+  return names.length === 0 || names.includes(name) ? asGiven : new StoredRepo(client, place, kind, names[0]!)
 }
 
 export class StoredRepo implements Repo {

@@ -3,6 +3,7 @@ import { KIB, MAX_BEARER_TOKEN_SECONDS, MAX_INLINE_SESSION_POLICY_CHARS } from '
 import { readTextFile, TextFileError } from '../../../shared/text-file.ts'
 import { checkNewPolicy, PolicyError } from '../../access/index.ts'
 import { makeBearerToken } from '../../s3/bearer-token.ts'
+import { LLAMA_TOKEN_CHARS, packToken } from '../../s3/packed-token.ts'
 import { printJson, printLine, printNotice } from '../output.ts'
 import type { ConnectionOptions } from '../files/connection.ts'
 import { checkKeys } from '../files/login.ts'
@@ -23,7 +24,12 @@ export function printToken({ expires, policy: file, json = false, ...options }: 
       throw new FileCommandError('--expires must be between a second and a year', EXIT_WRONG_USE)
     const policy = file === undefined ? undefined : readPolicy(file)
     await checkKeys(client)
-    const token = await makeBearerToken(client.connection, { seconds, policy })
+    const token = packToken(await makeBearerToken(client.connection, { seconds, policy }))
+    if (token.length > LLAMA_TOKEN_CHARS)
+      printNotice(
+        `anvil: the token has ${token.length} characters, and llama.cpp takes only ${LLAMA_TOKEN_CHARS}. ` +
+          'For llama.cpp, use lasting keys and a shorter policy, or none',
+      )
     if (client.connection.sessionToken !== undefined)
       printNotice('anvil: these keys are temporary, and the token ends with them, also before its own time')
     if (json) printJson({ token, expires: new Date(Date.now() + seconds * 1000) })
