@@ -28,6 +28,9 @@ fi
 if command -v mvn >/dev/null && [ ! -d .cache/kafka/libs ]; then
   mvn -q dependency:copy-dependencies -f test/support/kafka.pom.xml -DoutputDirectory="$PWD/.cache/kafka/libs" >/dev/null 2>&1 || { rm -rf .cache/kafka; echo 'Kafka could not be installed'; }
 fi
+if command -v mvn >/dev/null && [ ! -f .cache/minio-java/minio-8.5.17-all.jar ]; then
+  mvn -q dependency:copy -Dartifact=io.minio:minio:8.5.17:jar:all -DoutputDirectory="$PWD/.cache/minio-java" >/dev/null 2>&1 || echo 'minio-java could not be installed'
+fi
 # Other S3 stores, for the tests of imports.
 if command -v go >/dev/null && [ ! -x .cache/peers/versitygw ]; then
   GOBIN="$PWD/.cache/peers" go install github.com/versity/versitygw/cmd/versitygw@v1.8.0 >/dev/null 2>&1 || echo 'versitygw could not be installed'

@@ -87,6 +87,22 @@ test('Anvil accepts what MinIO accepts only with the variables or the command of
   assert.deepEqual(valuesOf([], { MINIO_ROOT_USER: 'app', ANVIL_SIGNATURE_V2: 'false' }, ...names), ['true', 'false'])
 })
 
+test("each of MinIO's folders gets a drive, and the first one the state", () => {
+  const drives = (args: string[], env = {}) => valuesOf(['server', ...args], env, 'ANVIL_STATE_DIR', 'ANVIL_DATA_DIRS')
+  assert.deepEqual(drives(['/d{1...3}']), ['/d1', '/d1/drive1,/d2/drive1,/d3/drive1'])
+  assert.deepEqual(drives(['/a b', 'c']), ['/a b', '/a b/drive1,/c/drive1'])
+  assert.deepEqual(drives([], { MINIO_VOLUMES: '/d{09...10}/{1...2} /e' }), [
+    '/d09/1',
+    '/d09/1/drive1,/d09/2/drive1,/d10/1/drive1,/d10/2/drive1,/e/drive1',
+  ])
+})
+
+test("pages of all sites may use the buckets, unless MinIO's variable names some", () => {
+  const origins = (args: string[], env = {}) => enter(args, env).env['ANVIL_CORS_ORIGINS']
+  assert.deepEqual([origins([]), origins(['server', data])], [undefined, '*'])
+  assert.equal(origins(['server', data], { MINIO_API_CORS_ALLOW_ORIGIN: 'https://a.org' }), 'https://a.org')
+})
+
 test("MinIO's older variables for the keys work, and the newer ones win", () => {
   const names = ['ANVIL_BOOTSTRAP_ACCESS_KEY', 'ANVIL_BOOTSTRAP_SECRET_KEY', 'ANVIL_BOOTSTRAP_ACCESS_KEY_FILE']
   const old = { MINIO_ACCESS_KEY: 'old', MINIO_SECRET_KEY: 'a $ecret "of" old' }
@@ -168,10 +184,9 @@ test('`mc ready local` waits until the node is ready', async (t) => {
 
 test('a command of MinIO that Anvil cannot follow is refused, and so is its data', () => {
   assert.match(enter(['server']).stderr, /needs a folder/)
-  assert.match(enter(['server', '/a', '/b']).stderr, /takes one folder/)
   assert.match(enter(['server', data, '--ftp=address=:21']).stderr, /has no option --ftp /)
-  assert.match(enter(['server', '/data{1...4}']).stderr, /takes one folder/)
-  assert.match(enter(['server'], { MINIO_VOLUMES: '/a /b' }).stderr, /takes one folder/)
+  for (const pattern of ['/d{a...d}', '/d{4...1}', '/d{...4}', '/d{1...2}/{x...y}', '/d{1...99999999}'])
+    assert.equal(enter(['server', pattern]).args, '', pattern)
   assert.match(enter(['server', 'http://minio{1...4}/data']).stderr, /takes no URLs/)
   assert.match(enter(['server', data, '--address']).stderr, /--address needs a value/)
   assert.match(enter(['mc', 'mb', 'local/photos']).stderr, /has only "mc ready"/)

@@ -89,6 +89,8 @@ test('an empty environment gives the documented defaults', () => {
     websiteDomain: null,
     defaultObjectOwnership: 'BucketOwnerEnforced',
     ignoreAcls: false,
+    corsOrigins: [],
+    dummyRoles: false,
     signatureV2: false,
     plaintextTokens: false,
     notificationTargets: [],

@@ -117,6 +117,10 @@ export function listOf<T>(text: string, read: (item: string) => Read<T>): Read<T
   return { value: values }
 }
 
+/** Parses the origin of a web page, with at most one asterisk. */
+export const originPattern = (text: string): Read<string> =>
+  /^[^*\s]*\*?[^*\s]*$/.test(text) ? { value: text } : { must: 'must be origins with at most one * each' }
+
 /** Parses an IP address, or a network such as 10.0.0.0/8. */
 export function network(text: string): Read<string> {
   const [address = '', bits, ...rest] = text.split('/')

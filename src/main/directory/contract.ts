@@ -229,6 +229,8 @@ export interface IamCaller {
   source: Pick<SessionOrigin, 'sourceKey' | 'sourceMark' | 'mfaMs'>
   /** Whether the caller uses temporary credentials. */
   isSession: boolean
+  /** Whether a made-up RoleArn in AssumeRole stands for the caller's own permissions. */
+  dummyRoles?: boolean
   allows(action: string, resource: string, values?: CallValues): boolean
   /** Whether a policy explicitly denies the action. Use it for actions that need no Allow, such as ChangePassword. */
   isDenied(action: string, resource: string): boolean

@@ -57,6 +57,8 @@ export interface CallComponents {
   region: string
   defaultObjectOwnership: ObjectOwnership
   ignoreAcls: boolean
+  defaultCors: Call['defaultCors']
+  dummyRoles: boolean
   countLimits: Call['countLimits']
   signatureV2: boolean
   lifecycleDayMs: number
@@ -113,6 +115,10 @@ export class OperationCall implements Call, CheckedRequest {
 
   get defaultObjectOwnership(): ObjectOwnership {
     return this.#components.defaultObjectOwnership
+  }
+
+  get defaultCors(): Call['defaultCors'] {
+    return this.#components.defaultCors
   }
 
   get ignoreAcls(): boolean {

@@ -6,13 +6,26 @@ import { MAX_PREFLIGHT_HEADERS } from '../../shared/limits.ts'
 import type { Bucket } from '../directory/contract.ts'
 import type { RequestHeaders } from './http/headers.ts'
 
-type Rules = Bucket['configuration']['cors']
+export type CorsRules = Bucket['configuration']['cors']
+
+/** The rules for buckets that have none (ANVIL_CORS_ORIGINS). A browser ignores `*` if a page sends credentials. */
+export const defaultCors = (origins: readonly string[]): CorsRules =>
+  origins.length === 0
+    ? undefined
+    : [
+        {
+          origins: origins.flatMap((origin) => (origin === '*' ? ['http*', '*'] : origin)),
+          methods: ['GET', 'PUT', 'POST', 'DELETE', 'HEAD'],
+          headers: ['*'],
+          exposed: ['ETag', 'Date', 'Accept-Ranges', 'Content-Range', 'Content-Disposition', 'x-amz-version-id', '*'],
+        },
+      ]
 
 /**
  * Returns the CORS headers from the first rule that matches the request, or null if no rule matches. For a preflight
  * request, the rules are matched against the method and headers that the preflight announces.
  */
-export function corsHeaders(rules: Rules, method: string, headers: RequestHeaders): [string, string][] | null {
+export function corsHeaders(rules: CorsRules, method: string, headers: RequestHeaders): [string, string][] | null {
   const origin = headers.get('origin')
   if (rules === undefined || origin === undefined) return null
   const wanted = headers.get('access-control-request-method') ?? method

@@ -18,6 +18,7 @@ import type { Tracer } from '../observability/tracing.ts'
 import type { Channel } from './channel.ts'
 import { ClientRequest, type RequestOwner } from './client-request.ts'
 import { DocumentMemory } from './document-memory.ts'
+import { defaultCors } from './cors.ts'
 import { ErrorLog } from './error-log.ts'
 import type { AccessLog, EndedRequest, GatewayFeatures, LoggedAccess } from './features.ts'
 import { type Front, type FrontContext, innerHead, type InnerRead } from './front.ts'
@@ -175,6 +176,8 @@ class S3Gateway implements Gateway {
     answers = 'S3, IAM and STS',
     defaultObjectOwnership = 'BucketOwnerEnforced',
     ignoreAcls = false,
+    corsOrigins = [],
+    dummyRoles = false,
     countLimits = {},
     signatureV2 = false,
     lifecycleDayMs = DAY_MS,
@@ -202,6 +205,8 @@ class S3Gateway implements Gateway {
       answers,
       defaultObjectOwnership,
       ignoreAcls,
+      defaultCors: defaultCors(corsOrigins),
+      dummyRoles,
       countLimits,
       signatureV2,
       lifecycleDayMs,

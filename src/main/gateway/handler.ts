@@ -253,10 +253,11 @@ export class RequestHandler {
   async #sendWithCors(request: ClientRequest, answer: Answer): Promise<void> {
     const { bucketName } = request
     const { method, headers } = request.served.head
+    const { defaultCors } = this.#components
     if (bucketName === '' || method === 'OPTIONS') return this.#send(request, answer)
     try {
       const bucket = await this.#components.directory.bucket(bucketName)
-      answer.headers.push(...(corsHeaders(bucket?.configuration.cors, method, headers) ?? []))
+      answer.headers.push(...(corsHeaders(bucket?.configuration.cors ?? defaultCors, method, headers) ?? []))
     } catch (error) {
       // The lookup of the bucket failed, so its CORS rules are unknown. Send the answer without CORS headers. The
       // request has most likely failed on the same lookup, so the web page only misses an error message.
@@ -287,6 +288,7 @@ export class RequestHandler {
     admission.take(request, null)
     admission.checkShare(request)
     return answerIam({
+      dummyRoles: this.#components.dummyRoles,
       head,
       body,
       directory,

@@ -52,6 +52,16 @@ export interface GatewayOptions {
    */
   ignoreAcls?: Config['ignoreAcls']
   /**
+   * The origins that may use buckets without CORS rules.
+   * @default none
+   */
+  corsOrigins?: Config['corsOrigins']
+  /**
+   * Whether AssumeRole with a made-up RoleArn gives the caller's own permissions.
+   * @default false
+   */
+  dummyRoles?: Config['dummyRoles']
+  /**
    * How many buckets a tenant may have, and how many unfinished uploads a bucket.
    * @default no limits
    */

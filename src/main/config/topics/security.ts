@@ -54,6 +54,26 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
       read: form.boolean,
       unset: false,
     }),
+    corsOrigins: setting<string[]>('ANVIL_CORS_ORIGINS', {
+      group: 'Security',
+      shared: true,
+      meaning:
+        'The sites whose pages may use buckets that have no CORS rules, as in MinIO: `*`, or origins such as ' +
+        '`https://app.example.org,https://*.example.net`. Requests still need their permissions.',
+      shown: 'none',
+      read: (text) => (text === 'none' ? { value: [] } : form.listOf(text, form.originPattern)),
+      unset: [],
+    }),
+    dummyRoles: setting('ANVIL_DUMMY_ROLES', {
+      group: 'Security',
+      shared: true,
+      meaning:
+        "Answer AssumeRole with the caller's own permissions, as MinIO does, if RoleArn names no role of any " +
+        "tenant's account. Without any RoleArn, that always holds.",
+      shown: 'false',
+      read: form.boolean,
+      unset: false,
+    }),
     signatureV2: setting('ANVIL_SIGNATURE_V2', {
       group: 'Security',
       shared: true,

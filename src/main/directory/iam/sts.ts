@@ -24,6 +24,12 @@ const SESSION_OF_USER = JSON.stringify({
   Statement: { Effect: 'Allow', Action: ['s3:*', 'sts:*'], Resource: '*' },
 })
 
+/** Keeps a session policy from allowing more than SESSION_OF_USER does. */
+const ONLY_S3_AND_STS = JSON.stringify({
+  Version: '2012-10-17',
+  Statement: { Effect: 'Deny', NotAction: ['s3:*', 'sts:*'], Resource: '*' },
+})
+
 export const stsOperations: Record<string, IamOperation> = {
   async GetSessionToken(call) {
     const { isSession } = call.caller
@@ -33,6 +39,7 @@ export const stsOperations: Record<string, IamOperation> = {
     return { Credentials: credentials(call, { ...sourceOf(call), roleId: '', roleSession: '', policies }, seconds) }
   },
   async AssumeRole(call) {
+    if (await namesNoRole(call)) return ownCredentials(call)
     const { arn, isSession } = call.caller
     const { role, account, roleArn } = await namedRole(call)
     const roleSession = call.required('RoleSessionName', SESSION_NAME)
@@ -83,6 +90,30 @@ export const stsOperations: Record<string, IamOperation> = {
   },
 }
 
+/**
+ * MinIO has no roles, so its clients send no RoleArn, or a made-up one. An ARN with the account of a tenant is never
+ * taken for made up. Otherwise, deleting a role would give its sessions the wider permissions of their user.
+ */
+async function namesNoRole(call: IamCall): Promise<boolean> {
+  const roleArn = call.optional('RoleArn') ?? ''
+  if (roleArn === '' || call.caller.dummyRoles !== true) return roleArn === ''
+  const account = /^arn:aws:iam::(\d{12}):/.exec(roleArn)?.[1]
+  if (account === undefined) return true
+  return (await call.client.query('SELECT FROM tenants WHERE id = $1::bigint', [account])).rowCount === 0
+}
+
+/** The caller's own permissions for S3, narrowed by the session policies. */
+async function ownCredentials(call: IamCall): Promise<IamResult> {
+  const { arn, isSession, tenantId } = call.caller
+  if (isSession) throw iamAccessDenied('Cannot call AssumeRole without a role with session credentials')
+  if (call.caller.isDenied('sts:AssumeRole', arn))
+    throw iamAccessDenied(`User: ${arn} is not authorized to perform: sts:AssumeRole`)
+  const seconds = call.seconds('DurationSeconds', 900, 7 * 24 * HOUR) ?? HOUR
+  const given = await sessionPolicies(call, tenantId)
+  const policies = given.length === 0 ? [SESSION_OF_USER] : [...given, ONLY_S3_AND_STS]
+  return { Credentials: credentials(call, { ...sourceOf(call), roleId: '', roleSession: '', policies }, seconds) }
+}
+
 const sourceOf = ({ caller: { source }, mfaMs }: IamCall): IamCaller['source'] => ({
   ...source,
   mfaMs: mfaMs ?? source.mfaMs,
@@ -114,7 +145,7 @@ export async function roleCredentials(
   const seconds = call.seconds('DurationSeconds', 900, 12 * HOUR) ?? HOUR
   if (seconds > maxSeconds)
     throw validationError('The requested DurationSeconds exceeds the MaxSessionDuration set for this role.')
-  const policies = await sessionPolicies(call, roleArn)
+  const policies = await sessionPolicies(call, Number(roleArn.split(':')[4]))
   return {
     Credentials: credentials(call, { ...from, roleId: role.id, policies }, seconds),
     AssumedRoleUser: {
@@ -128,12 +159,11 @@ export async function roleCredentials(
  * Collects the policies that limit a session. Managed policies come from the role's account, and are copied, so later
  * changes do not affect the session.
  */
-async function sessionPolicies(call: IamCall, roleArn: string): Promise<string[]> {
+async function sessionPolicies(call: IamCall, tenantId: number): Promise<string[]> {
   const own =
     call.optional('Policy') === undefined ? [] : [call.document('Policy', 'identity', MAX_INLINE_SESSION_POLICY_CHARS)]
   const arns = call.list('PolicyArns', 'arn')
   if (arns.length > MAX_POLICIES) throw validationError(`There can be at most ${MAX_POLICIES} session policies.`)
-  const tenantId = Number(roleArn.split(':')[4])
   const managed: string[] = []
   for (const arn of arns) managed.push(await policyDocument(call, await findPolicy(call, arn, tenantId)))
   const all = [...own, ...managed]

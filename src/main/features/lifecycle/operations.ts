@@ -6,6 +6,7 @@ import { mapInSlices } from '../../../shared/time-slices.ts'
 import { isoSeconds } from '../../s3/dates.ts'
 import { invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../../s3/errors.ts'
 import { emptyAnswer, xmlAnswer } from '../../gateway/http/answer.ts'
+import { isMinioClient } from '../../gateway/request/minio-client.ts'
 import type { Intent } from '../../gateway/permissions/intent.ts'
 import { parseTagSet } from '../../gateway/request/tags.ts'
 import { child, childText, type XmlElement } from '../../s3/xml/reader.ts'
@@ -29,7 +30,7 @@ export const putBucketLifecycle: Operation = {
     const { bucket } = call
     if ((call.headers.get(TRANSITION_HEADER) ?? TRANSITION_DEFAULT) !== TRANSITION_DEFAULT)
       throw notImplemented(TRANSITION_HEADER)
-    const rules = await parseLifecycleRules(await call.readXml('LifecycleConfiguration'))
+    const rules = await parseLifecycleRules(await call.readXml('LifecycleConfiguration'), isMinioClient(call.headers))
     // On AWS, one permission allows all kinds of lifecycle rules. In Anvil, rules that delete objects or versions need
     // the additional permissions in `also`. The reason is Anvil's short permission `bucket:write` (access/grants.ts),
     // which allows setting rules but not deleting objects. Its holder must not be able to delete them through a rule.
@@ -83,10 +84,10 @@ export const deleteBucketLifecycle: Operation = {
  * Parses the rules in the XML element `LifecycleConfiguration`.
  * @throws S3Error MalformedXML, InvalidArgument, InvalidRequest, NotImplemented
  */
-export async function parseLifecycleRules({ children }: XmlElement): Promise<LifecycleRule[]> {
+export async function parseLifecycleRules({ children }: XmlElement, isForMinio = false): Promise<LifecycleRule[]> {
   if (children.length === 0 || children.length > MAX_LIFECYCLE_RULES)
     throw malformedXml(`there must be 1 to ${MAX_LIFECYCLE_RULES} rules`)
-  const rules = await mapInSlices(children, parseRule)
+  const rules = await mapInSlices(children, (rule) => parseRule(rule, isForMinio))
   const twice = [...Map.groupBy(rules, ({ id }) => id).values()].find((same) => same.length > 1)?.[0]
   if (twice !== undefined)
     throw invalidArgument('Rule ID must be unique. Found same ID for more than one rule', 'ID', twice.id)
@@ -96,7 +97,7 @@ export async function parseLifecycleRules({ children }: XmlElement): Promise<Lif
   return rules
 }
 
-function parseRule(rule: XmlElement): LifecycleRule {
+function parseRule(rule: XmlElement, isForMinio: boolean): LifecycleRule {
   const status = childText(rule, 'Status')
   const prefix = childText(rule, 'Prefix', true)
   const filterElement = child(rule, 'Filter')
@@ -124,7 +125,7 @@ function parseRule(rule: XmlElement): LifecycleRule {
     filter,
     ...(filterElement === undefined && { withoutFilter: true }),
     ...(expiration !== undefined && { expiration: parseExpiration(expiration) }),
-    ...(noncurrent !== undefined && { noncurrent: parseNoncurrent(noncurrent) }),
+    ...(noncurrent !== undefined && { noncurrent: parseNoncurrent(noncurrent, isForMinio) }),
     ...(uploads !== undefined && { abortUploadsAfterDays: positive(uploads, 'DaysAfterInitiation') }),
     ...transitions,
   }
@@ -169,9 +170,12 @@ function parseExpiration(expiration: XmlElement): NonNullable<LifecycleRule['exp
   return { deleteMarkers: deleteMarkers === 'true' }
 }
 
-function parseNoncurrent(noncurrent: XmlElement): NonNullable<LifecycleRule['noncurrent']> {
-  const days = positive(noncurrent, 'NoncurrentDays')
-  if (child(noncurrent, 'NewerNoncurrentVersions') === undefined) return { days }
+/** MinIO's clients may give only a number of versions to keep. The rule then has 0 days. */
+function parseNoncurrent(noncurrent: XmlElement, isForMinio: boolean): NonNullable<LifecycleRule['noncurrent']> {
+  const keeps = child(noncurrent, 'NewerNoncurrentVersions') !== undefined
+  const hasNoDays = isForMinio && keeps && (wholeNumber(noncurrent, 'NoncurrentDays') ?? 0) === 0
+  const days = hasNoDays ? 0 : positive(noncurrent, 'NoncurrentDays')
+  if (!keeps) return { days }
   return { days, keep: positive(noncurrent, 'NewerNoncurrentVersions', MAX_KEPT_VERSIONS) }
 }
 
@@ -203,7 +207,8 @@ function ruleXml({
         ? ''
         : parent(
             'NoncurrentVersionExpiration',
-            element('NoncurrentDays', noncurrent.days) + element('NewerNoncurrentVersions', noncurrent.keep),
+            element('NoncurrentDays', noncurrent.days || undefined) +
+              element('NewerNoncurrentVersions', noncurrent.keep),
           )) +
       (abortUploadsAfterDays === undefined
         ? ''

@@ -6,7 +6,7 @@ import { S3Error } from '../../s3/errors.ts'
 import type { AdminCall, AdminRoute, AdminRoutes } from './call.ts'
 import { invalid } from './fields.ts'
 import { attachedPolicies, type Holder, ifPresent, kindOf, listAll, requireHolder } from './identities.ts'
-import { BUILT_IN, translatePolicy } from './policy-documents.ts'
+import { asSent, BUILT_IN, translatePolicy } from './policy-documents.ts'
 
 interface ManagedPolicy {
   PolicyName: string
@@ -55,7 +55,7 @@ export const policyRoutes: AdminRoutes = {
     async run(call) {
       const PolicyName = call.parameter('name')
       const present = (await policiesByName(call.read)).get(PolicyName)
-      const Policy: unknown = JSON.parse(present ? await documentOf(call.read, present) : builtIn(PolicyName))
+      const Policy: unknown = JSON.parse(present ? asSent(await documentOf(call.read, present)) : builtIn(PolicyName))
       const described = { PolicyName, Policy, CreateDate: present?.CreateDate, UpdateDate: present?.UpdateDate }
       return jsonAnswer(call.request.query.get('v') === '2' ? described : Policy, 200)
     },
@@ -66,7 +66,7 @@ export const policyRoutes: AdminRoutes = {
       const documents = new Map(BUILT_IN)
       for (const [name, policy] of await policiesByName(call.read, 'Local')) {
         const document = await ifPresent(documentOf(call.read, policy))
-        if (document !== null) documents.set(name, document)
+        if (document !== null) documents.set(name, asSent(document))
       }
       // Join the texts, because parsing up to 1,500 documents would hold the thread.
       const members = [...documents].map(([name, document]) => `${JSON.stringify(name)}:${document}`)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parsePolicy, type Policy } from '../../access/index.ts'
-import { translatePolicy } from './policy-documents.ts'
+import { asSent, translatePolicy } from './policy-documents.ts'
 
 const policyOf = (...Statement: object[]): Policy => parsePolicy(translatePolicy({ Statement }), 'identity')
 
@@ -76,4 +76,18 @@ test('a translated policy stays the same when it is translated again', () => {
   ]
   const once = translatePolicy({ Statement })
   assert.equal(translatePolicy(JSON.parse(once) as Record<string, unknown>), once)
+})
+
+test('a policy reads back as it was sent, but a statement cannot hide behind the Sid of added ones', () => {
+  const on = (Effect: string, Resource: string) => ({
+    Effect,
+    Action: ['s3:*'],
+    Resource: [`arn:aws:s3:::${Resource}`],
+  })
+  const sent = { Version: '2012-10-17', Statement: [on('Allow', 'a/*'), { Sid: 'Mine', ...on('Deny', 'b/*') }] }
+  assert.equal(JSON.parse(translatePolicy(sent)).Statement.length, 4)
+  assert.deepEqual(JSON.parse(asSent(translatePolicy(sent))), sent)
+  const hiding = { ...sent, Statement: [on('Allow', 'a'), { Sid: 'AnvilAdded1', ...on('Allow', '*') }] }
+  assert.equal(asSent(JSON.stringify(hiding)), JSON.stringify(hiding))
+  assert.throws(() => translatePolicy(hiding), /must not begin with/)
 })

@@ -10,6 +10,8 @@ const ADMIN_ACTIONS = ['iam:*', 'anvil:*']
 const MAX_DEPTH = 8
 /** Matches `arn:aws:s3:::BUCKET/*`, and captures the ARN of the bucket. */
 const ALL_OBJECTS = /^(arn:aws:s3:::[^/]+)\/\*$/
+/** The start of the Sid of each statement that the translation adds for a bucket. */
+const ADDED = 'AnvilAdded'
 /** The actions that a client needs to find a bucket and its keys. */
 const LISTING_ACTIONS = [
   's3:GetBucketLocation',
@@ -36,17 +38,33 @@ export const BUILT_IN: ReadonlyMap<string, string> = new Map([
 export function translatePolicy(policy: Readonly<Record<string, unknown>>): string {
   if (isDeeperThan(MAX_DEPTH, policy)) throw malformedPolicy('The policy is nested too deeply.')
   const { Version: version, ID: id, Statement: statements, ...rest } = policy
+  // A policy that was read through IAM already has the added statements.
+  const own = listOf(statements).filter((statement) => !isAdded(statement))
+  const translated = withoutRepeats(own.flatMap(translateStatement)).flatMap((one, at) => withBuckets(one, at + 1))
+  if (withoutRepeats([...translated, ...listOf(statements).filter(isAdded)]).length > translated.length)
+    throw malformedPolicy(`A Sid must not begin with ${ADDED}.`)
   return JSON.stringify({
     // Without a version, IAM would take `${aws:username}` as plain text.
     Version: (version ?? '') === '' ? VERSION : version,
     Id: id,
     ...rest,
-    Statement:
-      statements === undefined
-        ? undefined
-        : withoutRepeats(listOf(statements).flatMap(translateStatement).flatMap(withBuckets)),
+    Statement: statements === undefined ? undefined : translated,
   })
 }
+
+/**
+ * Returns a stored policy without the statements that `translatePolicy` has added, so that tools read what they have
+ * sent. A statement that only has such a Sid stays, so nobody can hide a permission in it.
+ */
+export function asSent(stored: string): string {
+  if (!stored.includes(`"${ADDED}`)) return stored
+  const policy = JSON.parse(stored) as Record<string, unknown>
+  const sent = { ...policy, Statement: listOf(policy['Statement']).filter((statement) => !isAdded(statement)) }
+  return translatePolicy(sent) === stored ? JSON.stringify(sent) : stored
+}
+
+const isAdded = (statement: unknown): boolean =>
+  isObject(statement) && new RegExp(`^${ADDED}\\d+$`).test(String(statement['Sid']))
 
 function translateStatement(statement: unknown): unknown[] {
   if (!isObject(statement)) return [statement]
@@ -70,7 +88,7 @@ function translateStatement(statement: unknown): unknown[] {
  * In MinIO, the resource `BUCKET/*` also matches the bucket itself. So a Deny or an exception gets the bucket too. An
  * Allow gets only the listing of the bucket, because its author may not know that MinIO also allows changing it.
  */
-function withBuckets(statement: unknown): unknown[] {
+function withBuckets(statement: unknown, place: number): unknown[] {
   if (!isObject(statement)) return [statement]
   const { Effect, Resource, NotResource, Condition } = statement
   const named = listOf(Resource ?? NotResource)
@@ -79,10 +97,12 @@ function withBuckets(statement: unknown): unknown[] {
     .filter((bucket) => bucket !== undefined)
   const added = [...new Set(buckets).difference(new Set(named))]
   if (added.length === 0) return [statement]
-  if (Effect === 'Deny') return [Resource === undefined ? statement : { ...statement, Resource: [...named, ...added] }]
+  const Sid = `${ADDED}${place}`
+  if (Effect === 'Deny')
+    return Resource === undefined ? [statement] : [statement, { ...statement, Sid, Resource: added }]
   if (Resource === undefined) return [{ ...statement, NotResource: [...named, ...added] }]
   const Action = listingActionsOf(statement)
-  return Action.length === 0 ? [statement] : [statement, { Effect, Action, Resource: added, Condition }]
+  return Action.length === 0 ? [statement] : [statement, { Sid, Effect, Action, Resource: added, Condition }]
 }
 
 function listingActionsOf({ Action, NotAction }: Record<string, unknown>): string[] {
@@ -94,7 +114,7 @@ function listingActionsOf({ Action, NotAction }: Record<string, unknown>): strin
   }
 }
 
-/** A policy from `mc admin policy info` already has the added statements. */
+/** Several statements with admin actions can have the same translation. */
 const withoutRepeats = (statements: unknown[]): unknown[] => [
   ...new Map(statements.map((statement) => [JSON.stringify(statement), statement])).values(),
 ]

@@ -26,7 +26,7 @@ import {
   SERVICE_ACCOUNTS,
   type User,
 } from './identities.ts'
-import { documentOf, translatePolicy } from './policy-documents.ts'
+import { asSent, documentOf, translatePolicy } from './policy-documents.ts'
 
 interface ServiceAccount {
   AccessKeyId: string
@@ -213,7 +213,7 @@ async function describe(
     parentUser: parent,
     accountStatus: key?.Status === 'Active' ? 'on' : 'off',
     impliedPolicy: policy === EVERYTHING,
-    policy: policy === EVERYTHING ? undefined : policy,
+    policy: policy === EVERYTHING ? undefined : asSent(policy),
     ...(expiryMs === null ? {} : { expiration: new Date(expiryMs) }),
   }
 }

@@ -48,6 +48,8 @@ export interface IamRequest {
   clientAddress: () => string
   /** Counts the request for its access key. @throws AnvilError SlowDown when the key exceeds its rate limit */
   countForKey: (caller: Caller, service: 'iam' | 'sts') => void
+  /** ANVIL_DUMMY_ROLES */
+  dummyRoles: boolean
   /** Called with each error that is sent to the client. */
   refused: (error: S3Error) => void
 }
@@ -93,7 +95,7 @@ export async function answerIam(request: IamRequest): Promise<Answer> {
     const result =
       action === 'GetCallerIdentity'
         ? callerIdentity(iamCaller)
-        : await request.directory.iam(action, parameters, iamCaller)
+        : await request.directory.iam(action, parameters, { ...iamCaller, dummyRoles: request.dummyRoles })
     return xmlAnswer(await resultXml(service, action, result, request.requestId))
   } catch (error) {
     if (error instanceof ClientGone) throw error

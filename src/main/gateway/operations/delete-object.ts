@@ -1,3 +1,4 @@
+import { notImplemented } from '../../s3/errors.ts'
 import { emptyAnswer } from '../http/answer.ts'
 import { parseDeleteCondition } from '../request/conditions.ts'
 import { versionText } from '../request/version-id.ts'
@@ -5,6 +6,8 @@ import { changeOrigin, replicaOrigin } from './event-origin.ts'
 import { bypassesGovernance } from './object-lock.ts'
 import type { Operation } from './operation.ts'
 import { replicaOf } from './replica.ts'
+
+const FORCE_HEADER = 'x-minio-force-delete'
 
 /**
  * DeleteObject. Deleting a missing key is not an error.
@@ -21,6 +24,8 @@ export const deleteObject: Operation = {
     return {
       does: { condition: { ifMatch: condition.ifMatch }, isReplica: replica !== undefined },
       async run() {
+        // With this header, MinIO deletes all keys and versions below the key. Status 204 would claim that.
+        if (/^(1|t|true)$/i.test(call.headers.get(FORCE_HEADER) ?? '')) throw notImplemented(FORCE_HEADER)
         if (replica !== undefined && replica.versionId !== null) {
           await call.store.replicateMarker(bucket.id, key, replica, replicaOrigin(call))
           return emptyAnswer(204, [

@@ -126,6 +126,8 @@ export interface Call {
   defaultObjectOwnership: ObjectOwnership
   /** Whether the ACL of a new object or bucket is ignored where the bucket has no ACLs, instead of being refused. */
   ignoreAcls: boolean
+  /** The CORS rules of buckets that have none. */
+  defaultCors: Bucket['configuration']['cors']
   /** How many buckets a tenant may have, and how many unfinished uploads a bucket. */
   countLimits: { maxBuckets?: number; maxOpenUploads?: number }
   /** The length of one day in lifecycle rules, in milliseconds. A setting can change it. */

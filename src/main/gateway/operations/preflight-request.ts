@@ -12,13 +12,13 @@ export const preflightRequest: Operation = {
   name: 'PreflightRequest',
   access: null,
   authenticates: true,
-  async run({ bucketName, directory, headers }) {
+  async run({ bucketName, directory, headers, defaultCors }) {
     const method = headers.get('access-control-request-method')
     if ((headers.get('origin') ?? '') === '')
       throw new S3Error('BadRequest', 400, 'Insufficient information. Origin request header needed.')
     if (method === undefined || !CORS_METHODS.includes(method))
       throw new S3Error('BadRequest', 400, `Invalid Access-Control-Request-Method: ${method ?? 'null'}`)
-    const rules = (await directory.bucket(bucketName))?.configuration.cors
+    const rules = (await directory.bucket(bucketName))?.configuration.cors ?? defaultCors
     const allowed = corsHeaders(rules, method, headers)
     if (allowed !== null) return emptyAnswer(200, allowed)
     // Keep the typo "evalution". S3's message has it, and a test of minio-go compares the text.

@@ -403,6 +403,8 @@ export function createGatewayRuntime(
     websiteDomain: config.websiteDomain,
     defaultObjectOwnership: config.defaultObjectOwnership,
     ignoreAcls: config.ignoreAcls,
+    corsOrigins: config.corsOrigins,
+    dummyRoles: config.dummyRoles,
     countLimits: { maxBuckets: config.maxBuckets, maxOpenUploads: config.maxOpenUploads },
     signatureV2: config.signatureV2,
     plaintextTokens: config.plaintextTokens,

@@ -25,7 +25,7 @@ export function readRule(rule: Element): LifecycleRule {
     },
     ...(expiration !== undefined && { expiration: readExpiration(expiration) }),
     ...(noncurrent !== undefined && {
-      noncurrent: { days: numberIn(noncurrent, 'NoncurrentDays')!, ...(keep !== undefined && { keep }) },
+      noncurrent: { days: numberIn(noncurrent, 'NoncurrentDays') ?? 0, ...(keep !== undefined && { keep }) },
     }),
     ...(uploads !== undefined && { abortUploadsAfterDays: uploads }),
     transitions: all(rule, 'Transition').map(readTransition),

@@ -5,6 +5,7 @@ import { invalidArgument, malformedXml, notImplemented, S3Error } from '../../..
 import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
 import { child, childText, childTexts, type XmlElement } from '../../../s3/xml/reader.ts'
 import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
+import { isMinioClient } from '../../request/minio-client.ts'
 import type { Operation } from '../operation.ts'
 
 export const getBucketEncryption: Operation = {
@@ -23,6 +24,11 @@ export const getBucketEncryption: Operation = {
       )
     }
     const { algorithm, key, bucketKey = false, blocksCustomerKeys = false } = encryption
+    // minio-java fails on elements that MinIO does not have.
+    const more = isMinioClient(call.headers)
+      ? ''
+      : element('BucketKeyEnabled', bucketKey) +
+        (blocksCustomerKeys ? parent('BlockedEncryptionTypes', element('EncryptionType', 'SSE-C')) : '')
     return xmlAnswer(
       s3Document(
         'ServerSideEncryptionConfiguration',
@@ -31,9 +37,7 @@ export const getBucketEncryption: Operation = {
           parent(
             'ApplyServerSideEncryptionByDefault',
             element('SSEAlgorithm', algorithm) + element('KMSMasterKeyID', key),
-          ) +
-            element('BucketKeyEnabled', bucketKey) +
-            (blocksCustomerKeys ? parent('BlockedEncryptionTypes', element('EncryptionType', 'SSE-C')) : ''),
+          ) + more,
         ),
       ),
     )

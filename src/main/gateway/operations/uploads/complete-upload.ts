@@ -19,6 +19,7 @@ import { settingsOfUpload, uploadIdOf } from './create-upload.ts'
 import { changeOrigin, replicaOrigin } from '../event-origin.ts'
 import { answerWhenDone, type LateResult } from '../late-answer.ts'
 import { newExpirationHeader, newVersionHeader, quoted, urlOf } from '../object-answer.ts'
+import { isMinioClient } from '../../request/minio-client.ts'
 import type { Call, Operation } from '../operation.ts'
 import { replicaOf } from '../replica.ts'
 
@@ -50,9 +51,11 @@ export const completeUpload: Operation = {
           condition,
           origin,
         })
+        // minio-java fails on a checksum that it has not asked for.
+        const hidesChecksum = isMinioClient(call.headers) && checksum === null && parts[0]!.checksum === undefined
         return answerWhenDone(
           call,
-          work.then((result) => completeDocument(call, result)),
+          work.then((result) => completeDocument(call, hidesChecksum ? { ...result, checksum: null } : result)),
         )
       },
     }

@@ -1,0 +1,145 @@
+/** What programs that were written for MinIO rely on. The same calls go to a real MinIO and to Anvil. */
+import assert from 'node:assert/strict'
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, describe, test } from 'node:test'
+import { AssumeRoleCommand, GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts'
+import { CreateAccessKeyCommand, IAMClient } from '@aws-sdk/client-iam'
+import * as s3 from '@aws-sdk/client-s3'
+import { MC, Program, withoutMc } from '../support/minio-clients.ts'
+import { NodeProcess } from '../support/node-process.ts'
+import { freePort } from '../support/ports.ts'
+import { until } from '../support/until.ts'
+
+const MINIO = join(import.meta.dirname, '../../.cache/peers/minio/bin/minio')
+const JAR = join(import.meta.dirname, '../../.cache/minio-java/minio-8.5.17-all.jar')
+const skip =
+  withoutMc || (![MINIO, JAR].every(existsSync) && 'MinIO or minio-java is not installed: npm run test:install')
+
+describe('as in MinIO', { skip, timeout: 180_000 }, () => {
+  let node: NodeProcess
+  let minio: Program
+  let minioUrl: string
+
+  before(async () => {
+    const env = { ANVIL_CORS_ORIGINS: 'https://*.example.org', ANVIL_DUMMY_ROLES: 'true' }
+    node = await NodeProcess.started({ env: { ...env, ANVIL_LIFECYCLE_DAY_SECS: '1' } })
+    const [port, consolePort] = [await freePort(), await freePort()]
+    minioUrl = `http://127.0.0.1:${port}`
+    const addresses = ['--address', `127.0.0.1:${port}`, '--console-address', `127.0.0.1:${consolePort}`]
+    minio = new Program(MINIO, ['server', join(node.dir, 'minio'), ...addresses], {
+      HOME: node.dir,
+      MINIO_UPDATE: 'off',
+      MINIO_BROWSER: 'off',
+      MINIO_ROOT_USER: node.credentials.accessKeyId,
+      MINIO_ROOT_PASSWORD: node.credentials.secretAccessKey,
+      MINIO_API_CORS_ALLOW_ORIGIN: env.ANVIL_CORS_ORIGINS,
+      MINIO_KMS_SECRET_KEY: `test:${Buffer.alloc(32).toString('base64')}`,
+    })
+    const isReady = async () => (await fetch(`${minioUrl}/minio/health/cluster`)).ok
+    await until('MinIO is ready', isReady, { detail: () => minio.printed })
+  })
+  after(async () => {
+    minio?.[Symbol.dispose]()
+    await minio?.exit
+    await node?.dispose()
+  })
+
+  /** Returns what Anvil has answered, which must be what MinIO has answered. */
+  async function same<T>(calls: (endpoint: string) => Promise<T>): Promise<T> {
+    const [theirs, ours] = await Promise.all([calls(minioUrl), calls(node.endpoint)])
+    assert.deepEqual(ours, theirs)
+    return ours
+  }
+
+  async function printed(command: string, args: string[], env = {}): Promise<string> {
+    const program = new Program(command, args, { HOME: node.dir, ...env })
+    assert.equal(await program.exit, 0, program.printed)
+    return program.printed
+  }
+
+  function mc(endpoint: string, command: string): Promise<string> {
+    const { accessKeyId, secretAccessKey } = node.credentials
+    const MC_HOST_s = endpoint.replace('//', `//${accessKeyId}:${secretAccessKey}@`)
+    const MC_CONFIG_DIR = join(node.dir, `mc-${new URL(endpoint).port}`)
+    return printed(MC, ['--json', ...command.split(' ')], { MC_HOST_s, MC_CONFIG_DIR })
+  }
+
+  test('minio-java uploads in parts, composes, assumes a made-up role and reads the encryption', async () => {
+    const { accessKeyId, secretAccessKey } = node.credentials
+    const source = join(import.meta.dirname, 'MinioHabits.java')
+    const lines = await same((endpoint) =>
+      printed('java', ['-cp', JAR, source, endpoint, accessKeyId, secretAccessKey]),
+    )
+    assert.match(lines, /^parts "\w{32}-3"\ncompose "\w{32}-2"\n[^]*session 5 AccessDenied\nencryption AES256\n$/)
+  })
+
+  test('a page of an allowed site may upload to a bucket without CORS rules', async () => {
+    const allowed = async (url: string, origin: string) => {
+      const headers = { origin, 'access-control-request-method': 'PUT', 'access-control-request-headers': 'x-amz-acl' }
+      const preflight = await fetch(url, { method: 'OPTIONS', headers })
+      const response = await fetch(url, { headers: { origin } })
+      const ofPreflight = ['origin', 'headers', 'credentials'].map((name) =>
+        preflight.headers.get(`access-control-allow-${name}`),
+      )
+      return [...ofPreflight, response.headers.get('access-control-allow-origin')]
+    }
+    const [site, nothing] = ['https://app.example.org', [null, null, null, null]]
+    await same((endpoint) => mc(endpoint, 'mb s/pages'))
+    assert.deepEqual(await same((endpoint) => allowed(`${endpoint}/pages/a`, site)), [site, 'x-amz-acl', 'true', site])
+    assert.deepEqual(await same((endpoint) => allowed(`${endpoint}/pages/a`, 'https://example.com')), nothing)
+
+    for (const path of ['', 'api/session', 'api/s3/pages/a', 'pages/a'])
+      assert.deepEqual(await allowed(`http://127.0.0.1:${node.consolePort}/${path}`, site), nothing, path)
+    const CORSConfiguration = { CORSRules: [{ AllowedOrigins: ['https://other.org'], AllowedMethods: ['PUT'] }] }
+    await node.s3().send(new s3.PutBucketCorsCommand({ Bucket: 'pages', CORSConfiguration }))
+    await until('the rules hold', async () => (await allowed(`${node.endpoint}/pages/a`, site))[0] === null)
+  })
+
+  test('a rule with only a number of versions keeps that many', async () => {
+    const rule = await same(async (endpoint) => {
+      await mc(endpoint, 'mb --with-versioning s/kept')
+      await mc(endpoint, 'ilm rule add --noncurrent-expire-newer 2 s/kept')
+      return JSON.parse(await mc(endpoint, 'ilm rule ls s/kept')).config.Rules[0].NoncurrentVersionExpiration
+    })
+    assert.deepEqual(rule, { NewerNoncurrentVersions: 2 })
+    const client = node.s3()
+    for (const Body of '12345') await client.send(new s3.PutObjectCommand({ Bucket: 'kept', Key: 'a', Body }))
+    const versions = async () => (await client.send(new s3.ListObjectVersionsCommand({ Bucket: 'kept' }))).Versions!
+    await until('three versions stay', async () => (await versions()).length === 3)
+  })
+
+  test('a policy reads back as it was sent', async () => {
+    const on = (Effect: string, name: string) => ({ Effect, Action: ['s3:*'], Resource: [`arn:aws:s3:::${name}/*`] })
+    const sent = { Version: '2012-10-17', Statement: [on('Allow', 'mine'), on('Deny', 'yours')] }
+    writeFileSync(join(node.dir, 'policy.json'), JSON.stringify(sent))
+    const read = await same(async (endpoint) => {
+      await mc(endpoint, `admin policy create s mine ${join(node.dir, 'policy.json')}`)
+      return JSON.parse(await mc(endpoint, 'admin policy info s mine')).policyInfo.Policy
+    })
+    assert.deepEqual(read, sent)
+  })
+
+  test('a forced deletion of a folder is refused, not claimed', async () => {
+    await mc(node.endpoint, 'mb s/forced')
+    await node.s3().send(new s3.PutObjectCommand({ Bucket: 'forced', Key: 'user7/a', Body: 'a' }))
+    await assert.rejects(mc(node.endpoint, 'rm --purge --force s/forced/user7/'), /x-minio-force-delete/)
+  })
+
+  test('a session without a role cannot use IAM or renew itself, and a missing role is no made-up one', async () => {
+    const options = { endpoint: node.endpoint, region: 'us-east-1', credentials: node.credentials }
+    const Policy = JSON.stringify({ Version: '2012-10-17', Statement: { Effect: 'Allow', Action: '*', Resource: '*' } })
+    const assume = (RoleArn: string, credentials = node.credentials) =>
+      new STSClient({ ...options, credentials }).send(
+        new AssumeRoleCommand({ RoleArn, RoleSessionName: 'any', Policy }),
+      )
+    const { AccessKeyId, SecretAccessKey, SessionToken } = (await assume('arn:xxx:xxx:xxx:xxxx')).Credentials!
+    const credentials = { accessKeyId: AccessKeyId!, secretAccessKey: SecretAccessKey!, sessionToken: SessionToken! }
+    await node.s3({ credentials }).send(new s3.ListBucketsCommand({}))
+    const denied = { name: 'AccessDenied' }
+    await assert.rejects(new IAMClient({ ...options, credentials }).send(new CreateAccessKeyCommand({})), denied)
+    await assert.rejects(assume('arn:xxx:xxx:xxx:xxxx', credentials), denied)
+    const { Account } = await new STSClient(options).send(new GetCallerIdentityCommand({}))
+    await assert.rejects(assume(`arn:aws:iam::${Account}:role/deleted`), denied)
+  })
+})
