@@ -21,6 +21,9 @@ const RETRY_AFTER: Duration = Duration::from_secs(10);
 /// gets this many times as long. With the time for a replacement, that must stay below the 5 s for which a node waits for a
 /// commit, and the 6 s for which Postgres waits for the receiver.
 const LATE_STALLS: u32 = 2;
+/// In this round of a write, all remaining drives are tried at once. One after the other, many slow drives would take a
+/// stall each, and the first of them could be tried again before the last.
+const LAST_ROUND: usize = 3;
 /// A drive may be late this often within [`LATE_PERIOD`], and more often if no better drive can replace it.
 const MAX_LATE_WRITES: usize = 3;
 const LATE_PERIOD: Duration = Duration::from_secs(60);
@@ -70,6 +73,17 @@ impl Copies {
         }
     }
 
+    /// The candidates that hold no copy and have not failed lately, the best first.
+    fn spares(&self) -> impl Iterator<Item = Id128> {
+        let is_excluded = |drive: &Id128| self.excluded.iter().any(|(other, _)| other == drive);
+        let candidates = self.candidates.iter().copied();
+        candidates.filter(move |drive| !self.is_active(drive) && !is_excluded(drive))
+    }
+
+    fn is_active(&self, drive: &Id128) -> bool {
+        self.active.iter().any(|copy| copy.drive == *drive)
+    }
+
     pub fn exclude(&mut self, drive: Id128) {
         self.active.retain(|copy| copy.drive != drive);
         self.excluded.push((drive, Instant::now()));
@@ -81,14 +95,10 @@ impl Copies {
         self.late.retain(|(_, at)| at.elapsed() < LATE_PERIOD);
         let late_writes =
             |drive: &Id128| self.late.iter().filter(|(late, _)| late == drive).count();
-        let is_active = |drive: &Id128| self.active.iter().any(|copy| copy.drive == *drive);
-        let is_excluded = |drive: &Id128| self.excluded.iter().any(|(other, _)| other == drive);
-        let can_replace =
-            |drive: &Id128| !is_active(drive) && !is_excluded(drive) && late_writes(drive) == 0;
         let mut latest_first = self.late.iter().rev().map(|(drive, _)| *drive);
-        let often_late =
-            latest_first.find(|drive| is_active(drive) && late_writes(drive) >= MAX_LATE_WRITES);
-        often_late.filter(|_| self.candidates.iter().any(can_replace))
+        let often_late = latest_first
+            .find(|drive| self.is_active(drive) && late_writes(drive) >= MAX_LATE_WRITES);
+        often_late.filter(|_| self.spares().any(|drive| late_writes(&drive) == 0))
     }
 }
 
@@ -110,15 +120,18 @@ pub async fn write(
     let block = Block::new(data);
     let mut holders: Vec<Id128> = Vec::new();
     let started = Instant::now();
-    loop {
-        let missing: Vec<Id128> = {
+    for round in 1..=LAST_ROUND {
+        let mut missing: Vec<Id128> = {
             let mut copies = copies.lock();
             copies.fill(at.position);
             let drives = copies.active.iter().map(|copy| copy.drive);
             drives.filter(|drive| !holders.contains(drive)).collect()
         };
         if missing.is_empty() {
-            return !holders.is_empty();
+            break;
+        }
+        if round == LAST_ROUND {
+            missing.extend(copies.lock().spares());
         }
         let on_probation = copies.lock().on_probation();
         let has_time = started.elapsed() < stall * LATE_STALLS;
@@ -133,7 +146,14 @@ pub async fn write(
                 copies.late.push((drive, Instant::now()));
             }
             match result {
-                Ok(_) => holders.push(drive),
+                Ok(_) => {
+                    // The spares come last, so the drives that have failed in this round have made room for them.
+                    if !copies.is_active(&drive) && copies.active.len() < copies.wanted {
+                        let since = at.position;
+                        copies.active.push(WalCopy { drive, since });
+                    }
+                    holders.push(drive);
+                }
                 Err(error) => {
                     tracing::warn!(drive = hex(&drive), %error, "a drive failed or is too slow, and no longer holds a copy of the metadata's log");
                     copies.exclude(drive);
@@ -141,6 +161,7 @@ pub async fn write(
             }
         }
     }
+    !holders.is_empty()
 }
 
 async fn put(
@@ -267,6 +288,36 @@ mod tests {
         use Drive::{Fast, Hung, Starving};
         assert_eq!(holders_after(1, [Hung, Fast, Fast]).await, [1, 2]);
         assert_eq!(holders_after(1, [Starving, Fast, Fast]).await, [1, 2]);
+    }
+
+    #[tokio::test]
+    async fn many_hung_spares_cost_three_rounds_and_the_last_drive_is_still_found() {
+        let candidates: Vec<Id128> = (0..40).map(|number| [number; 16]).collect();
+        let copies = Mutex::new(Copies {
+            wanted: 2,
+            candidates,
+            ..Copies::default()
+        });
+        // A round begins when the writes before it have ended.
+        let (rounds, writing) = (std::cell::Cell::new(0), Arc::new(Notify::new()));
+        let target_of = |id: &Id128| {
+            rounds.set(rounds.get() + usize::from(Arc::strong_count(&writing) == 1));
+            let drive = if id[0] < 37 { Drive::Hung } else { Drive::Fast };
+            let asked = writing.clone();
+            Some(Arc::new(Target { drive, asked }) as Arc<dyn ShardTarget>)
+        };
+        let at = WalPosition {
+            log: 1,
+            timeline: 1,
+            position: 7,
+        };
+        assert!(write(&copies, target_of, STALL, at, Bytes::from_static(b"log")).await);
+        assert_eq!(rounds.get(), 3);
+        let copy = |number| WalCopy {
+            drive: [number; 16],
+            since: 7,
+        };
+        assert_eq!(copies.into_inner().active, [copy(37), copy(38)]);
     }
 
     #[test]
