@@ -93,6 +93,7 @@ export interface DriveOpen {
   driveId: string | null
   reserveBytes: number
   openFiles?: number
+  indexCacheBytes?: number
 }
 
 /** One type for all states. Fields that a state does not have are missing. */

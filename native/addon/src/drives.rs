@@ -22,6 +22,7 @@ pub struct DriveOpen {
     pub drive_id: Either<String, Null>,
     pub reserve_bytes: f64,
     pub open_files: Option<u32>,
+    pub index_cache_bytes: Option<u32>,
 }
 
 #[napi(object)]
@@ -193,6 +194,9 @@ fn open_options(options: &DriveOpen) -> Fallible<OpenOptions> {
     open.reserve_bytes = size("reserveBytes", options.reserve_bytes)?;
     if let Some(files) = options.open_files {
         open.open_files = files as usize;
+    }
+    if let Some(bytes) = options.index_cache_bytes {
+        open.index_cache_bytes = bytes as usize;
     }
     Ok(open)
 }

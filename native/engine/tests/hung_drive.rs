@@ -158,6 +158,7 @@ fn a_drive_that_is_only_busy_gets_its_shards() {
             for index in 0..6 {
                 let options = OpenOptions {
                     segment_bytes: if index == HUNG { 64 << 20 } else { 1 << 20 },
+                    first_segment_bytes: 64 << 20,
                     ..OpenOptions::new(base.path().join(index.to_string()), DEPLOYMENT)
                 };
                 let path = options.path.clone();

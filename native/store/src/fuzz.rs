@@ -32,6 +32,8 @@ fn open(disk: &SimDisk) -> Option<Core> {
         open_files: usize::MAX,
         reserve_bytes: 0,
         segment_bytes: MIN_SEGMENT_BYTES,
+        first_segment_bytes: MIN_SEGMENT_BYTES,
+        index_cache_bytes: crate::limits::INDEX_CACHE_BYTES,
         direct_bytes: 4096,
         buffers: Buffers::new(1 << 20),
     };

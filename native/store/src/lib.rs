@@ -71,8 +71,8 @@
 //! | 72 | | zeros |
 //!
 //! A shared segment has two copies of the header, at 0 and 4096. The one with the higher epoch, then kind, is valid. Its records
-//! start at 8192. It is 64 MiB long and gets reused. The unused part of a new one reads as zeros. A dedicated segment has one
-//! header, and blocks from 4096 on.
+//! start at 8192. It is 4 to 64 MiB long and gets reused. The unused part of a new one reads as zeros. A dedicated segment has
+//! one header, and blocks from 4096 on.
 //!
 //! # Record
 //!

@@ -24,6 +24,12 @@ pub const RECORD_ALIGN_BYTES: u64 = 64;
 /// limits what a start has to scan and what compaction has to move. A drive of 10 TB has 160 thousand segments.
 pub const SEGMENT_BYTES: u64 = 64 * 1024 * 1024;
 
+/// Default size of a drive's first shared segment. Each further one is twice as large, up to [`SEGMENT_BYTES`]. So a drive
+/// that gets few writes allocates little.
+pub const FIRST_SEGMENT_BYTES: u64 = 4 * 1024 * 1024;
+// Each operation must fit into an empty segment. The largest is a `delete`, with at most 256 bytes for each key.
+const _: () = assert!(MAX_DELETE_KEYS as u64 * 256 + 3 * PAGE_BYTES <= FIRST_SEGMENT_BYTES);
+
 /// Smallest segment that may be configured (simulation uses small ones).
 pub const MIN_SEGMENT_BYTES: u64 = 64 * 1024;
 
@@ -80,7 +86,7 @@ pub const RECENT_ENTRIES: usize = 32 * 1024;
 /// The index's changes are written to its file after this time, even if there are only a few.
 pub const RECENT_AGE_MS: u64 = 5_000;
 
-/// Cache of the index. Very small in tests, so that their small indexes are read from the drive.
+/// Default cache of the index. Very small in tests, so that their small indexes are read from the drive.
 pub const INDEX_CACHE_BYTES: usize = if cfg!(test) { 4096 } else { 32 << 20 };
 
 /// The cache size of the second database handle that is opened to verify the index file.
@@ -88,6 +94,9 @@ pub const INDEX_CHECK_CACHE_BYTES: usize = 4 * 1024 * 1024;
 
 /// Most open files kept for reading.
 pub const CACHED_FILES: usize = 256;
+
+/// A file that was kept for reading is closed when it has not been used for this long, or at most twice as long.
+pub const FILE_IDLE_MS: u64 = 30_000;
 
 /// Free shared segments that are kept for reuse. Others are deleted.
 pub const FREE_SEGMENTS: usize = 4;
@@ -102,14 +111,18 @@ pub const SHORT_OF_SPACE_PERCENT: u64 = 20;
 /// between batches counts towards it.
 pub const MIN_COMPACT_DEAD_PERCENT: u64 = 5;
 
-/// Threads per drive that read from the page cache.
+/// A thread that reads, writes streamed shards, compacts or scrubs ends after this long without work. Starting one takes
+/// well under a millisecond.
+pub const THREAD_IDLE: Duration = Duration::from_secs(2);
+
+/// Most threads per drive that read from the page cache.
 pub const IO_THREADS: usize = 4;
 
-/// Threads per drive that write streamed shards. A direct write waits for the drive, so this is how many are in flight.
+/// Most threads per drive that write streamed shards. A direct write waits for the drive, so that many are in flight.
 pub const WRITE_DEPTH: usize = 4;
 
-/// Threads per drive for reads that miss the page cache. Sixteen give twice the throughput of four. If they also served
-/// reads from the page cache, that would drop by half.
+/// Most threads per drive for reads that miss the page cache. Sixteen give twice the throughput of four. If they also
+/// served reads from the page cache, that would drop by half.
 pub const READ_DEPTH: usize = 16;
 
 /// When the speed of a drive is measured, this many bytes count as one access. A spinning disk transfers them in about the

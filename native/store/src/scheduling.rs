@@ -39,3 +39,19 @@ pub fn run_in_turn() {
         }
     }
 }
+
+/// Gives the calling thread the lowest I/O priority. The CPU priority stays normal: commits wait for the index's lock, and
+/// the thread that holds it must not wait long for a CPU.
+pub(crate) fn read_last() {
+    const IOPRIO_WHO_PROCESS: libc::c_long = 1;
+    const BEST_EFFORT_LOWEST: libc::c_long = 2 << 13 | 7;
+    // SAFETY: a system call without pointers, on the calling thread (0). If it fails, the priority just stays normal.
+    unsafe {
+        libc::syscall(
+            libc::SYS_ioprio_set,
+            IOPRIO_WHO_PROCESS,
+            0 as libc::c_long,
+            BEST_EFFORT_LOWEST,
+        );
+    }
+}

@@ -168,9 +168,13 @@ pub struct OpenOptions {
     pub reserve_bytes: u64,
     /// Most segment files that stay open between two calls, for reads and unfinished shards together. @default no limit
     pub open_files: usize,
-    /// The size of each segment file of the log. @default [`limits::SEGMENT_BYTES`]
+    /// The size to which the segment files of the log grow. @default [`limits::SEGMENT_BYTES`]
     pub segment_bytes: u64,
-    /// The number of threads that read from the page cache. @default [`limits::IO_THREADS`]
+    /// The size of the first one, unless `segment_bytes` is less. @default [`limits::FIRST_SEGMENT_BYTES`]
+    pub first_segment_bytes: u64,
+    /// Most memory for pages of the index file. @default [`limits::INDEX_CACHE_BYTES`]
+    pub index_cache_bytes: usize,
+    /// Most threads that read from the page cache. @default [`limits::IO_THREADS`]
     pub io_threads: usize,
     /// Parallel reads that miss the page cache. @default [`limits::READ_DEPTH`]
     pub read_depth: usize,
@@ -191,6 +195,8 @@ impl OpenOptions {
             reserve_bytes: 0,
             open_files: usize::MAX,
             segment_bytes: limits::SEGMENT_BYTES,
+            first_segment_bytes: limits::FIRST_SEGMENT_BYTES,
+            index_cache_bytes: limits::INDEX_CACHE_BYTES,
             io_threads: limits::IO_THREADS,
             read_depth: limits::READ_DEPTH,
             buffers: Buffers::new(0),

@@ -3,7 +3,7 @@
 mod support;
 
 use anvil_store::{DriveStore, OpenOptions, Probe, StoreError};
-use support::{DEPLOYMENT, DRIVE, block, key, new_drive, open, options, put_all};
+use support::{DEPLOYMENT, DRIVE, block, key, new_drive, open, options, put_all, until};
 
 #[tokio::test]
 async fn probe_tells_what_lies_there() {
@@ -229,4 +229,57 @@ async fn a_word_of_failure_that_cannot_be_read_is_no_word_that_all_is_well() {
     std::fs::create_dir(folder.path().join("failed")).expect("made");
     let opened = DriveStore::open(options(folder.path()));
     assert!(opened.is_err(), "opened all the same");
+}
+
+fn segment_lengths(drive: &std::path::Path) -> Vec<u64> {
+    let files = std::fs::read_dir(drive.join("segments")).expect("listed");
+    let length = |file: std::fs::DirEntry| file.metadata().expect("there").len();
+    let mut lengths: Vec<u64> = files.map(|file| length(file.expect("listed"))).collect();
+    lengths.sort_unstable();
+    lengths
+}
+
+#[tokio::test]
+async fn segments_grow_with_the_writes_and_the_statistics_know_their_sizes() {
+    const MIB: u64 = 1 << 20;
+    let folder = tempfile::tempdir().expect("a folder");
+    DriveStore::create(folder.path(), DEPLOYMENT, DRIVE).expect("a drive");
+    let options = OpenOptions {
+        segment_bytes: 16 * MIB,
+        ..OpenOptions::new(folder.path(), DEPLOYMENT)
+    };
+    let counts_all = |store: &DriveStore| {
+        let (stats, lengths) = (store.stats(), segment_lengths(folder.path()));
+        let counted = stats.live_bytes + stats.dead_bytes + stats.ahead_bytes;
+        // Only the two headers of each segment in the log are not counted.
+        let headers = lengths.iter().sum::<u64>().checked_sub(counted);
+        headers.is_some_and(|bytes| bytes <= 8192 * lengths.len() as u64)
+    };
+    let (store, _) = DriveStore::open(options.clone()).expect("opens");
+    until("the first segment is ready", || {
+        store.stats().ahead_bytes > 0
+    })
+    .await;
+    // The largest operation fits into the smallest segment.
+    let keys: Vec<_> = (100..10_100).map(|number| (key(number), 1)).collect();
+    store.delete(&keys).await.expect("removed");
+    assert_eq!(segment_lengths(folder.path()), [4 * MIB]);
+
+    put_all(&store, 0..32, 1, MIB as usize).await;
+    until("all files are counted", || counts_all(&store)).await;
+    store.close().await;
+    let mut sizes = segment_lengths(folder.path());
+    sizes.dedup();
+    assert_eq!(sizes, [4 * MIB, 8 * MIB, 16 * MIB]);
+
+    let (store, _) = DriveStore::open(options).expect("opens");
+    let keys: Vec<_> = (0..30).map(|number| (key(number), 1)).collect();
+    store.delete(&keys).await.expect("removed");
+    while store.compact(MIB).await.expect("compacted").more {}
+    put_all(&store, 32..56, 1, MIB as usize).await;
+    until("reused files are counted", || counts_all(&store)).await;
+    for number in 30..56 {
+        let read = store.read(&key(number), 1, 0, 0, MIB as u32).await;
+        assert!(read.expect("read") == block(number, MIB as usize).data);
+    }
 }

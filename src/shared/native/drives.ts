@@ -9,6 +9,8 @@ export interface DriveOpen {
   reserveBytes: number
   /** How many segment files may stay open, for reads and unfinished shards together. @default no limit */
   openFiles?: number
+  /** Most memory for pages of the index file. @default 32 MiB */
+  indexCacheBytes?: number
 }
 
 export interface DriveInfo {

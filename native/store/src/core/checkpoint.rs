@@ -96,7 +96,7 @@ impl Core {
     fn reopen_index(&self) -> Result<()> {
         let file = self.disk.open(INDEX_FILE).map_err(StoreError::from);
         let fresh = file
-            .and_then(Index::open)
+            .and_then(|file| Index::open(file, self.options.index_cache_bytes))
             .map_err(|error| self.index_failed(error))?;
         let read_only = fresh.read_only;
         let old = self.index.write().continue_with(fresh);
@@ -145,6 +145,9 @@ impl Core {
             let free = &mut self.log.lock().free;
             free.split_off(free.len().min(kept))
         };
+        for slot in &surplus {
+            self.short_segments.lock().remove(slot);
+        }
         let surplus = surplus.into_iter().map(FileId::Shared);
         for file in unlinks.into_iter().map(FileId::Dedicated).chain(surplus) {
             match self.disk.remove(&file.path()) {

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::disk::{Disk, File};
-use crate::limits::CACHED_FILES;
+use crate::limits::{CACHED_FILES, FILE_IDLE_MS};
 
 pub const SEGMENTS_DIR: &str = "segments";
 
@@ -53,6 +53,8 @@ pub struct Files {
     /// One permit for each unfinished shard that may keep its file open.
     stream_permits: Arc<Semaphore>,
     clock: AtomicU64,
+    /// When unused files were last closed: in milliseconds, and by `clock`.
+    swept: Mutex<(u64, u64)>,
     pins: Mutex<HashMap<u64, u32>>,
 }
 
@@ -67,6 +69,7 @@ impl Files {
             max_cached,
             stream_permits: Arc::new(Semaphore::new(streams.min(Semaphore::MAX_PERMITS))),
             clock: AtomicU64::new(0),
+            swept: Mutex::default(),
             pins: Mutex::default(),
         }
     }
@@ -88,6 +91,22 @@ impl Files {
         }
         open.insert(id, (file.clone(), now));
         Ok(file)
+    }
+
+    /// Every [`FILE_IDLE_MS`], closes the files that have not been used since the last time.
+    pub fn close_unused(&self, now_ms: u64) {
+        let since = {
+            let mut swept = self.swept.lock();
+            if now_ms.abs_diff(swept.0) < FILE_IDLE_MS {
+                return;
+            }
+            std::mem::replace(&mut *swept, (now_ms, self.clock.load(Relaxed))).1
+        };
+        let mut open = self.open.lock();
+        let unused: Vec<_> = open.extract_if(|_, (_, used)| *used < since).collect();
+        // Closing a file may wait for the disk, so release the lock first.
+        drop(open);
+        drop(unused);
     }
 
     /// Allows one unfinished shard to keep its file open. Returns `None` if too many do so already.
@@ -147,5 +166,31 @@ impl DirSync {
             *synced = upto;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::sim::SimDisk;
+
+    #[test]
+    fn only_files_that_nobody_reads_are_closed() {
+        let disk = Arc::new(SimDisk::new(1));
+        let [read, unread] = [FileId::Shared(1), FileId::Dedicated(2)];
+        let files = Files::new(disk.clone(), 100);
+        for id in [read, unread] {
+            disk.create(&id.path()).expect("created");
+            files.file(id).expect("opened");
+        }
+        let open_after = |now_ms| {
+            files.close_unused(now_ms);
+            [read, unread].map(|id| files.open.lock().contains_key(&id))
+        };
+        assert_eq!(open_after(FILE_IDLE_MS), [true, true]);
+        files.file(read).expect("open");
+        assert_eq!(open_after(2 * FILE_IDLE_MS - 1), [true, true]);
+        assert_eq!(open_after(2 * FILE_IDLE_MS), [true, false]);
+        assert_eq!(open_after(3 * FILE_IDLE_MS), [false, false]);
     }
 }

@@ -46,6 +46,9 @@ pub struct CoreOptions {
     /// See [`crate::OpenOptions::open_files`].
     pub open_files: usize,
     pub segment_bytes: u64,
+    /// See [`crate::OpenOptions::first_segment_bytes`].
+    pub first_segment_bytes: u64,
+    pub index_cache_bytes: usize,
     /// Blocks of at least this size are written past the page cache.
     pub direct_bytes: usize,
     pub buffers: Arc<Buffers>,
@@ -57,6 +60,8 @@ pub struct Core {
     options: CoreOptions,
     index: RwLock<Index>,
     log: Mutex<rollover::Log>,
+    /// For each file of the log that is shorter than `segment_bytes`, by its slot: the bytes that it lacks.
+    short_segments: Mutex<HashMap<u64, u64>>,
     files: files::Files,
     streams: Mutex<HashMap<u64, stream::OpenStream>>,
     /// The next id for a segment file. Ids of shared segments are called epochs. Both kinds of segment use this one counter.
@@ -108,28 +113,42 @@ impl Core {
         stats.drive = self.identity.drive;
         let space = self.known_space();
         (stats.total_bytes, stats.free_bytes) = (space.total, space.free);
-        self.each_segment(|_, _, shared| {
-            stats.live_bytes += shared.live;
-            stats.dead_bytes += shared.used - SHARED_START - shared.live;
-            stats.ahead_bytes += self.options.segment_bytes.saturating_sub(shared.used);
-        });
         // A commit holds this lock while it waits for the drive. The last count is used then.
         if let Some(log) = self.log.try_lock() {
             let idle = usize::from(log.spare.is_some()) + log.free.len() + log.retired.len();
             self.stats.idle_segments.store(idle as u64, Relaxed);
         }
-        stats.ahead_bytes += self.stats.idle_segments.load(Relaxed) * self.options.segment_bytes;
-        {
+        let (segments, used) = {
             let index = self.index.read();
-            stats.live_bytes += index.dedicated_bytes;
+            let segments = index.segments.len() as u64;
+            stats.live_bytes = index.live_bytes + index.dedicated_bytes;
+            stats.dead_bytes = index.used_bytes - segments * SHARED_START - index.live_bytes;
             stats.shards = index.shards;
-        }
+            (segments, index.used_bytes)
+        };
+        let files = segments + self.stats.idle_segments.load(Relaxed);
+        let lacking: u64 = self.short_segments.lock().values().sum();
+        stats.ahead_bytes = (files * self.options.segment_bytes).saturating_sub(lacking + used);
         if let Some(out) = self.out() {
             (stats.state, stats.reason) = out;
         } else if self.is_full() {
             stats.state = DriveState::Full;
         }
         stats
+    }
+
+    /// Checks the index's running sums against its segments.
+    #[cfg(test)]
+    pub fn assert_sums(&self) {
+        let index = self.index.read();
+        let segments = index.segments.values();
+        let sums = segments.fold((0, 0), |sum, one| (sum.0 + one.used, sum.1 + one.live));
+        assert_eq!((index.used_bytes, index.live_bytes), sums);
+    }
+
+    /// Closes the files that were kept for reading, and have not been read for a while.
+    pub fn close_unused_files(&self) {
+        self.files.close_unused(self.disk.now_ms());
     }
 
     /// Writes a checkpoint and closes the index. After that nothing is written to the drive, since another process may open

@@ -27,6 +27,8 @@ use crate::types::{OpenReport, Result, StoreError};
 struct SegmentFiles {
     /// The file number (slot) and header of each segment of the log. The header is `None` if both of its copies are damaged.
     shared: Vec<(u64, Option<SegmentHeader>)>,
+    /// The slot and length of each of those files that has a header.
+    lengths: Vec<(u64, u64)>,
     dedicated: Vec<u64>,
 }
 
@@ -55,7 +57,7 @@ impl Core {
         };
         let found = look(disk.as_ref(), &identity)?;
         let fresh = disk.open(INDEX_FILE).is_err();
-        let recovered = open_index(disk.as_ref())
+        let recovered = open_index(disk.as_ref(), &options)
             .and_then(|index| recover(&disk, &identity, index, &found, &mut report));
         let (mut index, log) = match recovered {
             Ok(recovered) => recovered,
@@ -65,7 +67,7 @@ impl Core {
                 disk.remove(INDEX_FILE)?;
                 report.recovered_records = 0;
                 report.index_rebuilt = true;
-                let index = open_index(disk.as_ref())?;
+                let index = open_index(disk.as_ref(), &options)?;
                 recover(&disk, &identity, index, &found, &mut report)?
             }
         };
@@ -89,6 +91,7 @@ impl Core {
             options,
             index: RwLock::new(index),
             log: Mutex::new(log),
+            short_segments: Mutex::default(),
             streams: Mutex::new(HashMap::new()),
             next_epoch: AtomicU64::new(last_epoch + 1),
             failure: Mutex::new(None),
@@ -101,6 +104,9 @@ impl Core {
             compaction: Mutex::default(),
             stats: Default::default(),
         };
+        for (slot, len) in found.lengths {
+            core.note_length(slot, len);
+        }
         if core.index.read().read_only {
             core.space_ran_out();
         } else if report.recovered_records > 0 {
@@ -125,7 +131,7 @@ fn is_of_the_drive(error: &StoreError) -> bool {
     }
 }
 
-fn open_index(disk: &dyn Disk) -> Result<Index> {
+fn open_index(disk: &dyn Disk, options: &CoreOptions) -> Result<Index> {
     let file = match disk.open(INDEX_FILE) {
         Ok(file) => file,
         Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -136,7 +142,7 @@ fn open_index(disk: &dyn Disk) -> Result<Index> {
         }
         Err(error) => return Err(error.into()),
     };
-    Index::open(file).map_err(|error| match error {
+    Index::open(file, options.index_cache_bytes).map_err(|error| match error {
         StoreError::Io(error) if error.raw_os_error().is_some() => in_doubt(disk, "index", &error),
         error => error,
     })
@@ -155,6 +161,7 @@ fn in_doubt(disk: &dyn Disk, what: &str, error: &std::io::Error) -> StoreError {
 fn look(disk: &dyn Disk, identity: &Identity) -> Result<SegmentFiles> {
     let mut found = SegmentFiles {
         shared: Vec::new(),
+        lengths: Vec::new(),
         dedicated: Vec::new(),
     };
     for name in disk.list(SEGMENTS_DIR)? {
@@ -170,6 +177,9 @@ fn look(disk: &dyn Disk, identity: &Identity) -> Result<SegmentFiles> {
                     .into_iter()
                     .flatten()
                     .max_by_key(|header| (header.place.epoch, header.kind as u8));
+                if header.is_some() {
+                    found.lengths.push((slot, file.len()?));
+                }
                 found.shared.push((slot, header));
             }
             Some(FileId::Dedicated(id)) => found.dedicated.push(id),

@@ -78,9 +78,7 @@ impl Core {
             let log = self.log.lock();
             // Do not use the drive's reserved space for a spare segment. That space is kept for deletions and compaction,
             // which create a segment only when they need it.
-            let room = !log.free.is_empty()
-                || self.known_space().free
-                    >= self.options.reserve_bytes + self.options.segment_bytes;
+            let room = !log.free.is_empty() || self.has_room_for(self.next_size(&log));
             room && log.spare.is_none()
                 && log
                     .active
@@ -92,11 +90,15 @@ impl Core {
         }
         // Prepare the file without the log's lock, because filling it with zeros takes long. If a commit needs a new segment
         // meanwhile, it creates its own, and this one goes to the list of free segments.
-        let ((slot, known), zeroing_ms) = {
+        let ((slot, known), size, zeroing_ms) = {
             let mut log = self.log.lock();
-            (self.take_slot(&mut log), self.zeroing_ms(&log, u64::MAX))
+            (
+                self.take_slot(&mut log),
+                self.next_size(&log),
+                self.zeroing_ms(&log, u64::MAX),
+            )
         };
-        match self.format_segment(slot, known, zeroing_ms) {
+        match self.format_segment(slot, known, size, zeroing_ms) {
             Ok(spare) => {
                 let mut log = self.log.lock();
                 let newest = log.active.as_ref().map_or(0, |active| active.place.epoch);
@@ -118,11 +120,12 @@ impl Core {
     /// then not use the drive's reserved space.
     pub(super) fn roll(&self, log: &mut Log, shard: Option<&ShardKey>) -> Result<()> {
         self.release_retired(log);
+        let size = self.next_size(log);
         if let Some(key) = shard
             && log.spare.is_none()
             && log.free.is_empty()
         {
-            self.admit(key, self.options.segment_bytes)?;
+            self.admit(key, size)?;
         }
         log.active = None;
         let next = match log.spare.take() {
@@ -130,7 +133,7 @@ impl Core {
             None => {
                 let (slot, known) = self.take_slot(log);
                 let zeroing_ms = self.zeroing_ms(log, COMMIT_ZEROING_MS);
-                self.format_segment(slot, known, zeroing_ms)
+                self.format_segment(slot, known, size, zeroing_ms)
                     .inspect_err(|_| log.free.extend(known.then_some(slot)))?
             }
         };
@@ -147,6 +150,33 @@ impl Core {
         }
         log.active = Some(next);
         Ok(())
+    }
+
+    /// The size of the next segment: twice that of the active one, within the limits.
+    fn next_size(&self, log: &Log) -> u64 {
+        let last = log.active.as_ref().map_or(0, |active| active.size);
+        (2 * last)
+            .next_power_of_two()
+            .clamp(self.least_size(), self.options.segment_bytes)
+    }
+
+    fn least_size(&self) -> u64 {
+        self.options
+            .first_segment_bytes
+            .min(self.options.segment_bytes)
+    }
+
+    fn has_room_for(&self, bytes: u64) -> bool {
+        self.known_space().free >= self.options.reserve_bytes.saturating_add(bytes)
+    }
+
+    /// Records the length of a file of the log, for the statistics.
+    pub(super) fn note_length(&self, slot: u64, len: u64) {
+        let mut short = self.short_segments.lock();
+        match self.options.segment_bytes.saturating_sub(len) {
+            0 => short.remove(&slot),
+            lacking => short.insert(slot, lacking),
+        };
     }
 
     /// Chooses the file number (slot) for a new segment. The flag is true if a free file with this number already exists.
@@ -172,16 +202,19 @@ impl Core {
     /// Prepares a file as a new segment of the log, by durably writing a header with a new id (epoch). `known` is true if
     /// the file already exists. Otherwise it is first created, its space is allocated, and it is filled with zeros for up
     /// to `zeroing_ms`.
-    fn format_segment(&self, slot: u64, known: bool, zeroing_ms: u64) -> Result<Active> {
+    fn format_segment(&self, slot: u64, known: bool, size: u64, zeroing_ms: u64) -> Result<Active> {
         let id = FileId::Shared(slot);
-        let made = self.try_format_segment(id, known, zeroing_ms);
-        made.map(|(place, file)| Active {
-            place,
-            slot,
-            file,
-            direct: None,
-            tail: SHARED_START,
-            size: self.options.segment_bytes,
+        let made = self.try_format_segment(id, known, size, zeroing_ms);
+        made.map(|(header, file)| {
+            self.note_length(slot, header.size);
+            Active {
+                place: header.place,
+                slot,
+                file,
+                direct: None,
+                tail: SHARED_START,
+                size: header.size,
+            }
         })
         .map_err(|error| {
             if !known {
@@ -196,15 +229,19 @@ impl Core {
         &self,
         id: FileId,
         known: bool,
+        mut size: u64,
         mut zeroing_ms: u64,
-    ) -> std::io::Result<(SegmentUse, Arc<dyn File>)> {
-        let size = self.options.segment_bytes;
+    ) -> std::io::Result<(SegmentHeader, Arc<dyn File>)> {
         let file = if known {
             self.files.file(id)?
         } else {
             self.disk.create(&id.path())?
         };
         let mut len = file.len()?;
+        // Use all of a file that exists. Do not make it longer on a full drive, because deletions depend on it there.
+        if known && (len > size || !self.has_room_for(size)) {
+            size = (len - len % PAGE_BYTES).clamp(self.least_size(), self.options.segment_bytes);
+        }
         if len < size {
             match file.allocate(size) {
                 Ok(()) if zeroing_ms == 0 => len = size,
@@ -240,7 +277,7 @@ impl Core {
         if !known {
             self.disk.sync_dir(super::SEGMENTS_DIR)?;
         }
-        Ok((place, file))
+        Ok((header, file))
     }
 
     /// Writes a segment's header twice, to the first two pages of its file. Both copies are durable when this returns.
@@ -260,12 +297,14 @@ impl Core {
         let Some(shared) = self.index.read().segments.get(&epoch).cloned() else {
             return Ok(0);
         };
+        let lacking = self.short_segments.lock().get(&shared.slot).copied();
+        let size = self.options.segment_bytes - lacking.unwrap_or(0);
         let freed = || -> std::io::Result<()> {
             let file = self.files.file(FileId::Shared(shared.slot))?;
             let header = SegmentHeader {
                 kind: SegmentKind::Free,
                 place: self.place(epoch, shared.salt),
-                size: self.options.segment_bytes,
+                size,
                 created_ms: self.disk.now_ms(),
             };
             self.write_segment_header(file.as_ref(), &header)
@@ -273,6 +312,7 @@ impl Core {
         match freed() {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
                 // The file is missing, so there is nothing to reuse.
+                self.short_segments.lock().remove(&shared.slot);
                 self.index.write().remove_segment(epoch);
                 return Ok(0);
             }
@@ -282,7 +322,7 @@ impl Core {
         let mut log = self.log.lock();
         log.retired.push((epoch, shared.slot));
         self.release_retired(&mut log);
-        Ok(self.options.segment_bytes)
+        Ok(size)
     }
 
     /// Moves freed segments to the list of reusable ones, if no read is running on them any more.
@@ -299,6 +339,7 @@ impl Core {
         let Some(active) = log.active.take() else {
             return Ok(());
         };
+        self.note_length(active.slot, active.tail);
         active
             .file
             .set_len(active.tail)

@@ -23,6 +23,8 @@ fn open_with_reserve(disk: impl Disk, reserve_bytes: u64) -> Result<Core> {
         open_files: usize::MAX,
         reserve_bytes,
         segment_bytes: MIN_SEGMENT_BYTES,
+        first_segment_bytes: MIN_SEGMENT_BYTES,
+        index_cache_bytes: crate::limits::INDEX_CACHE_BYTES,
         direct_bytes: 4096,
         buffers: Buffers::new(1 << 20),
     };

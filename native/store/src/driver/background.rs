@@ -1,9 +1,9 @@
-//! The background threads.
+//! The thread that writes checkpoints, prepares segments, and closes files that are not in use.
 
 use std::time::{Duration, Instant};
 
 use super::Shared;
-use super::pool::guarded;
+use super::job::guarded;
 use crate::core::Core;
 use crate::limits::{RECENT_AGE_MS, SPACE_CACHE_MS};
 use crate::types::StoreError;
@@ -19,6 +19,9 @@ pub fn run_flusher(shared: &Shared) {
     while pause(shared) {
         // Ignore the error. After a panic, `guarded` has taken the drive out of use, and the drive's state reports why.
         let _ = guarded(&shared.core, || maintain(&shared.core, &mut flushed));
+        for pool in shared.pools() {
+            pool.run_stranded();
+        }
     }
 }
 
@@ -32,6 +35,7 @@ fn pause(shared: &Shared) -> bool {
 
 fn maintain(core: &Core, flushed: &mut Instant) {
     core.update_free_space();
+    core.close_unused_files();
     if core.check_working().is_err() {
         return;
     }
@@ -47,28 +51,5 @@ fn maintain(core: &Core, flushed: &mut Instant) {
             Err(error) => tracing::warn!(%error, "cannot write a checkpoint of the index"),
         }
         *flushed = Instant::now();
-    }
-}
-
-/// Runs compaction and scrubbing with the lowest I/O priority. The CPU priority stays normal: commits wait for the index's
-/// lock, and the thread that holds it must not wait long for a CPU.
-pub fn run_idle(shared: &Shared) {
-    lower_priority();
-    while let Some(job) = shared.background.take() {
-        job.run(&shared.core);
-    }
-}
-
-fn lower_priority() {
-    const IOPRIO_WHO_PROCESS: libc::c_long = 1;
-    const BEST_EFFORT_LOWEST: libc::c_long = 2 << 13 | 7;
-    // SAFETY: a system call without pointers, on the calling thread (0). If it fails, the priority just stays normal.
-    unsafe {
-        libc::syscall(
-            libc::SYS_ioprio_set,
-            IOPRIO_WHO_PROCESS,
-            0 as libc::c_long,
-            BEST_EFFORT_LOWEST,
-        );
     }
 }

@@ -1,11 +1,9 @@
-//! The threads that read and write shards.
+//! The work that a drive's threads do for a caller.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use tokio::sync::oneshot;
 
-use super::Shared;
-use super::queue::Queue;
 use crate::core::Core;
 use crate::types::Result;
 
@@ -81,10 +79,4 @@ impl Job {
 /// Runs work on the core. If it panics, the drive goes out of use. The thread continues and refuses further requests.
 pub fn guarded<T>(core: &Core, work: impl FnOnce() -> T) -> Result<T> {
     catch_unwind(AssertUnwindSafe(work)).map_err(|panic| core.panicked(panic.as_ref()))
-}
-
-pub fn run(shared: &Shared, queue: &Queue<Job>) {
-    while let Some(job) = queue.take() {
-        job.run(&shared.core);
-    }
 }

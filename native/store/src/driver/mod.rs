@@ -1,8 +1,9 @@
-//! The store with its threads: one commits, some read and write shards, one writes checkpoints, and one does compaction and
-//! scrubbing.
+//! The store with its threads: one commits, and one writes checkpoints. Those that read and write shards, and the one for
+//! compaction and scrubbing, run only while they have work.
 
 mod background;
 mod hang;
+mod job;
 mod pool;
 mod queue;
 mod requests;
@@ -12,13 +13,13 @@ mod writer;
 use std::future::Future;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 use std::thread::{Builder, JoinHandle};
 use std::time::Instant;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::sync::{Semaphore, oneshot, watch};
+use tokio::sync::{Semaphore, oneshot};
 
 use crate::core::{Cached, Core, CoreOptions, Op};
 use crate::disk::{Calls, Watched};
@@ -29,6 +30,7 @@ use crate::types::{
     Block, CompactStep, DriveState, OpenOptions, OpenReport, Probe, Result, ScrubStep, ShardKey,
     ShardRecord, ShardState, Stats,
 };
+use pool::{Pool, Threads};
 
 pub use shard_writer::ShardWriter;
 
@@ -51,23 +53,21 @@ struct Handle {
 
 /// What the threads share.
 struct Shared {
-    core: Core,
+    core: Arc<Core>,
     calls: Arc<Calls>,
     log: queue::Queue<writer::Request>,
     /// The queue of writes for large shards, which are written block by block into their own files.
-    writes: queue::Queue<pool::Job>,
+    writes: Pool,
     /// The queue of reads that are tried from the page cache first.
-    io: queue::Queue<pool::Job>,
+    io: Pool,
     /// Reads that miss the page cache. They run on many threads, since drives are faster with many requests at once.
-    cold: queue::Queue<pool::Job>,
-    background: queue::Queue<pool::Job>,
+    cold: Pool,
+    background: Pool,
     /// Limits the waiting operations and bytes.
     ops: Arc<Semaphore>,
     bytes: Arc<Semaphore>,
-    closed: AtomicBool,
     lock: Mutex<Option<Lock>>,
-    /// Describes the system call that hangs, or is `None` while the drive answers.
-    hung: watch::Sender<Option<String>>,
+    watch: Arc<hang::Watch>,
 }
 
 impl DriveStore {
@@ -91,30 +91,19 @@ impl DriveStore {
             &options.path,
             options.buffers.clone(),
         ));
-        let disk = Arc::new(Watched::new(disk, calls.clone()));
+        let disk = Arc::new(Watched::new(disk, calls));
         let core_options = CoreOptions {
             reserve_bytes: options.reserve_bytes,
             open_files: options.open_files,
             segment_bytes: folder::segment_bytes(&options)?,
+            first_segment_bytes: options.first_segment_bytes,
+            index_cache_bytes: options.index_cache_bytes,
             direct_bytes: DIRECT_BYTES,
             buffers: options.buffers.clone(),
         };
         let (core, report) = Core::open(disk, identity, core_options)?;
         core.measure_index();
-        let shared = Shared {
-            core,
-            calls,
-            log: queue::Queue::default(),
-            writes: queue::Queue::default(),
-            io: queue::Queue::default(),
-            cold: queue::Queue::default(),
-            background: queue::Queue::default(),
-            ops: Arc::new(Semaphore::new(QUEUE_OPS)),
-            bytes: Arc::new(Semaphore::new(QUEUE_BYTES / PERMIT_BYTES)),
-            closed: AtomicBool::new(false),
-            lock: Mutex::new(Some(lock)),
-            hung: watch::Sender::default(),
-        };
+        let shared = Shared::new(core, lock, &options);
         // If a thread does not start, dropping the handle stops the others and unlocks the drive.
         let store = Self(Arc::new(Handle {
             shared: Arc::new(shared),
@@ -132,13 +121,11 @@ impl DriveStore {
             let (done, closed) = oneshot::channel();
             let closing = handle.clone();
             // Joining threads blocks, so this needs a thread of its own.
-            let spawned = std::thread::Builder::new()
-                .name("anvil-close".into())
-                .spawn(move || {
-                    closing.close();
-                    drop(closing);
-                    let _ = done.send(());
-                });
+            let spawned = named("anvil-close").spawn(move || {
+                closing.close();
+                drop(closing);
+                let _ = done.send(());
+            });
             if spawned.is_ok() {
                 let _ = handle.shared.unless_hung(closed).await;
             }
@@ -392,7 +379,7 @@ impl DriveStore {
         let jobs = shared.writes.len() + shared.io.len() + shared.cold.len();
         (stats.busy, stats.accesses) = shared.calls.work();
         stats.queue_depth = (shared.log.len() + jobs) as u64;
-        if let Some(why) = shared.hung.borrow().as_ref()
+        if let Some(why) = shared.watch.hung.borrow().as_ref()
             && matches!(stats.state, DriveState::Online | DriveState::Full)
         {
             (stats.state, stats.reason) = (DriveState::Hung, why.clone());
@@ -401,59 +388,81 @@ impl DriveStore {
     }
 }
 
+impl Shared {
+    fn new(core: Core, lock: Lock, options: &OpenOptions) -> Self {
+        let core = Arc::new(core);
+        let pool = |most, builder, prepare| {
+            Pool::new(
+                &core,
+                Threads {
+                    most,
+                    builder,
+                    prepare,
+                },
+            )
+        };
+        let calls = options.calls.clone();
+        Self {
+            log: queue::Queue::default(),
+            writes: pool(
+                WRITE_DEPTH,
+                || named("anvil-write"),
+                scheduling::run_at_once,
+            ),
+            io: pool(
+                options.io_threads,
+                || named("anvil-io"),
+                scheduling::run_in_turn,
+            ),
+            cold: pool(
+                options.read_depth,
+                || named("anvil-read"),
+                scheduling::run_at_once,
+            ),
+            background: pool(1, || named("anvil-idle"), scheduling::read_last),
+            ops: Arc::new(Semaphore::new(QUEUE_OPS)),
+            bytes: Arc::new(Semaphore::new(QUEUE_BYTES / PERMIT_BYTES)),
+            lock: Mutex::new(Some(lock)),
+            watch: hang::Watch::new(core.identity().drive, calls.clone(), options.hung_after),
+            calls,
+            core,
+        }
+    }
+
+    fn pools(&self) -> [&Pool; 4] {
+        [&self.writes, &self.io, &self.cold, &self.background]
+    }
+}
+
+fn named(name: &str) -> Builder {
+    Builder::new().name(name.to_owned())
+}
+
 impl Handle {
     fn start_threads(&self, options: &OpenOptions) -> std::io::Result<()> {
-        hang::start(&self.shared, options.calls.clone(), options.hung_after)?;
+        hang::start(&self.shared)?;
         let start = |name: &str, run: fn(&Shared)| {
             let shared = self.shared.clone();
-            let thread = Builder::new().name(name.to_owned());
-            let start = || thread.spawn(move || run(&shared));
+            let start = || named(name).spawn(move || run(&shared));
             let thread = options.calls.watch("clone", &Arc::from(name), start)?;
             self.threads.lock().push(thread);
             std::io::Result::Ok(())
         };
         start("anvil-log", writer::run)?;
-        start("anvil-flush", background::run_flusher)?;
-        start("anvil-idle", background::run_idle)?;
-        for number in 0..WRITE_DEPTH {
-            start(&format!("anvil-write-{number}"), |shared| {
-                scheduling::run_at_once();
-                pool::run(shared, &shared.writes);
-            })?;
-        }
-        for number in 0..options.io_threads.max(1) {
-            start(&format!("anvil-io-{number}"), |shared| {
-                scheduling::run_in_turn();
-                pool::run(shared, &shared.io);
-            })?;
-        }
-        for number in 0..options.read_depth.max(1) {
-            start(&format!("anvil-read-{number}"), |shared| {
-                scheduling::run_at_once();
-                pool::run(shared, &shared.cold);
-            })?;
-        }
-        Ok(())
+        start("anvil-flush", background::run_flusher)
     }
 
     fn close(&self) {
         let mut threads = self.threads.lock();
-        if !self.shared.closed.swap(true, Relaxed) {
+        if !self.shared.watch.closed.swap(true, Relaxed) {
             self.shared.ops.close();
             self.shared.bytes.close();
         }
         // The log must be closed last, since the other threads send work to it.
-        self.shared.writes.close();
-        self.shared.io.close();
-        self.shared.cold.close();
-        self.shared.background.close();
+        self.shared.pools().into_iter().for_each(Pool::close);
+        self.shared.pools().into_iter().for_each(Pool::join);
         self.shared.log.close();
-        for thread in threads.drain(..) {
-            // The last handle may have been dropped by one of these threads. It then ends by itself.
-            if thread.thread().id() != std::thread::current().id() {
-                let _ = thread.join();
-            }
-        }
+        pool::join_others(threads.drain(..));
         let lock = self.shared.lock.lock().take();
         if let Some(lock) = lock {
             if let Err(error) = self.shared.core.close() {

@@ -66,15 +66,6 @@ impl<T> Queue<T> {
         state.entries.drain(..).collect()
     }
 
-    /// Waits for the next entry. `None` once the queue is closed and empty.
-    pub fn take(&self) -> Option<T> {
-        let mut state = self.state.lock();
-        self.filled.wait_while(&mut state, |state| {
-            state.entries.is_empty() && !state.closed
-        });
-        state.entries.pop_front()
-    }
-
     /// Waits for `time`, or until the queue is closed. Returns false if it is closed.
     pub fn sleep(&self, time: Duration) -> bool {
         let mut state = self.state.lock();

@@ -5,14 +5,16 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use tokio::sync::{AcquireError, OwnedSemaphorePermit, oneshot};
 
-use super::{PERMIT_BYTES, Shared, pool, queue, writer};
+use super::job::Job;
+use super::pool::Pool;
+use super::{PERMIT_BYTES, Shared, writer};
 use crate::core::{Core, Op};
 use crate::limits::QUEUE_BYTES;
 use crate::types::{Result, StoreError};
 
 impl Shared {
     pub(super) fn check_open(&self) -> Result<()> {
-        if self.closed.load(Relaxed) {
+        if self.watch.closed.load(Relaxed) {
             Err(StoreError::Closed)
         } else {
             self.core.check_working()
@@ -21,7 +23,7 @@ impl Shared {
 
     /// Waits for `work`, or fails as soon as the drive hangs.
     pub(super) async fn unless_hung<T>(&self, work: impl Future<Output = T>) -> Result<T> {
-        let mut hung = self.hung.subscribe();
+        let mut hung = self.watch.hung.subscribe();
         tokio::select! {
             biased;
             Ok(why) = hung.wait_for(Option::is_some) => {
@@ -92,19 +94,19 @@ impl Shared {
             .collect()
     }
 
-    /// Runs `work` on a thread that serves `queue`.
+    /// Runs `work` on a thread of `pool`.
     pub(super) async fn on<T: Send + 'static>(
         &self,
-        queue: &queue::Queue<pool::Job>,
+        pool: &Pool,
         bytes: usize,
         work: impl FnOnce(&Core) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        if self.closed.load(Relaxed) {
+        if self.watch.closed.load(Relaxed) {
             return Err(StoreError::Closed);
         }
         let done = async {
-            let (job, answer) = pool::Job::new(work, self.acquire_slot(bytes).await?);
-            queue.push(job)?;
+            let (job, answer) = Job::new(work, self.acquire_slot(bytes).await?);
+            pool.push(job)?;
             self.answer(answer).await
         };
         self.unless_hung(done).await?
@@ -116,7 +118,7 @@ impl Shared {
         work: impl FnOnce(&Core) -> Result<T> + Send + 'static,
     ) -> Result<T> {
         self.check_open()?;
-        let (job, answer) = pool::Job::new(work, ());
+        let (job, answer) = Job::new(work, ());
         self.background.push(job)?;
         self.unless_hung(self.answer(answer)).await?
     }

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::Handle;
-use super::pool::Job;
+use super::job::Job;
 use crate::core::{Op, Stream};
 use crate::types::{Block, Result, ShardKey, StoreError};
 

@@ -5,8 +5,10 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use super::DriveStore;
+use super::job::Job;
+use super::pool::{Pool, Threads};
 use crate::disk::Calls;
-use crate::limits::{MIN_SEGMENT_BYTES, PAGE_BYTES};
+use crate::limits::{MIN_SEGMENT_BYTES, PAGE_BYTES, READ_DEPTH};
 use crate::support::{DEPLOYMENT, DRIVE, block, key, options, put_all, until};
 use crate::types::{DriveState, OpenOptions, StoreError};
 
@@ -307,9 +309,82 @@ async fn a_drive_is_unlocked_when_one_of_its_threads_does_not_start() {
         .calls
         .faults
         .inject(|call, name| match (call, name) {
-            ("clone", "anvil-read-3") => Err(std::io::Error::from_raw_os_error(libc::EAGAIN)),
+            ("clone", "anvil-flush") => Err(std::io::Error::from_raw_os_error(libc::EAGAIN)),
             _ => Ok(()),
         });
     assert!(matches!(DriveStore::open(options), Err(StoreError::Io(_))));
     open(&folder, Duration::from_secs(60));
+}
+
+fn pool_threads(store: &DriveStore) -> usize {
+    store.0.shared.pools().map(Pool::threads).iter().sum()
+}
+
+#[tokio::test]
+async fn threads_start_with_the_work_and_a_hung_drive_blocks_only_its_own() {
+    let (_folder, store, calls) = new_drive(Duration::from_secs(60));
+    let (_other_folder, other, _) = new_drive(Duration::from_secs(60));
+    for store in [&store, &other] {
+        let mut writer = store.begin(key(1), 1, None, 5000).expect("begun");
+        assert_eq!(pool_threads(store), 0);
+        writer.append(block(1, 5000)).await.expect("written");
+        writer.seal().await.expect("sealed");
+    }
+    let gate = calls.faults.hang(|_, _| true);
+    let asking: Vec<_> = (0..3 * READ_DEPTH)
+        .map(|_| tokio::spawn(store.has(&key(1))))
+        .collect();
+    let cold = &store.0.shared.cold;
+    until("all threads hang", || {
+        cold.len() == 2 * READ_DEPTH && cold.threads() == READ_DEPTH
+    })
+    .await;
+    assert!(other.has(&key(1)).await.expect("asked").is_some());
+    gate.open();
+    for answer in asking {
+        assert!(answer.await.expect("joined").expect("asked").is_some());
+    }
+    // A trickle of requests must not keep all threads alive.
+    let trickle = tokio::spawn({
+        let store = store.clone();
+        async move {
+            while store.0.shared.cold.threads() > 2 {
+                store.has(&key(1)).await.expect("asked");
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        }
+    });
+    until("most threads have ended", || trickle.is_finished()).await;
+    trickle.await.expect("joined");
+    until("all have ended", || {
+        pool_threads(&store) + pool_threads(&other) == 0
+    })
+    .await;
+    store.read(&key(1), 1, 0, 0, 5000).await.expect("read");
+}
+
+#[tokio::test]
+async fn jobs_run_although_the_host_refuses_their_thread() {
+    let (_folder, store, _) = new_drive(Duration::from_secs(60));
+    let threads = Threads {
+        most: 4,
+        // No host has the memory for this stack.
+        builder: || std::thread::Builder::new().stack_size(1 << 60),
+        prepare: || {},
+    };
+    let pool = Pool::new(&store.0.shared.core, threads);
+    let push = || {
+        let (job, answer) = Job::new(|_| Ok(7), ());
+        pool.push(job).expect("queued");
+        answer
+    };
+    let first = push();
+    assert_eq!((pool.threads(), pool.len()), (0, 1));
+    pool.run_stranded();
+    let last = push();
+    pool.close();
+    pool.join();
+    for mut answer in [first, last] {
+        assert_eq!(answer.try_recv().expect("answered").expect("done"), 7);
+    }
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use super::Shared;
-use super::pool::guarded;
+use super::job::guarded;
 use crate::core::{Core, Op};
 use crate::limits::{DIRECT_BYTES, METADATA_GROUP};
 use crate::types::Result;

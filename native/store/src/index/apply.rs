@@ -10,6 +10,7 @@ impl Index {
     pub fn apply(&mut self, header: &Header, tail: &[u8], log: Loc) -> Result<()> {
         let end = u64::from(log.offset) + u64::from(log.len);
         if let Some(segment) = self.segments.get_mut(&log.epoch) {
+            self.used_bytes += end.saturating_sub(segment.used);
             segment.used = segment.used.max(end);
             if header.moved_from != 0 {
                 segment.sources.insert(header.moved_from);
@@ -142,11 +143,13 @@ impl Index {
 
     fn count(&mut self, log: Loc, live: bool) {
         if let Some(segment) = self.segments.get_mut(&log.epoch) {
+            self.live_bytes -= segment.live;
             segment.live = if live {
                 segment.live + u64::from(log.len)
             } else {
                 segment.live - u64::from(log.len)
             };
+            self.live_bytes += segment.live;
             self.dirty.segments.insert(log.epoch);
         }
     }

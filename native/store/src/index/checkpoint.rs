@@ -14,7 +14,6 @@ use super::{
 };
 use crate::disk::File;
 use crate::format::{FORMAT_VERSION, Fields};
-use crate::limits::INDEX_CACHE_BYTES;
 use crate::types::{Result, StoreError};
 
 /// A snapshot of the index's changes in memory. A checkpoint writes them to the index file.
@@ -35,22 +34,27 @@ impl Index {
     ///
     /// The error `StoreError::Index` means that the file is unreadable. The caller should remove it, and rebuild the index
     /// from the log. `StoreError::Io` means that a write or an fsync has failed.
-    pub fn open(file: Arc<dyn File>) -> Result<Self> {
-        let opened = guarded(|| Self::open_on(file.clone(), Backend(file.clone())));
+    pub fn open(file: Arc<dyn File>, cache_bytes: usize) -> Result<Self> {
+        let opened = guarded(|| Self::open_on(file.clone(), Backend(file.clone()), cache_bytes));
         // redb writes when it opens a file, which fails on a full drive. In that case, open the index read-only.
         let Err(StoreError::Full) = opened else {
             return opened;
         };
-        let index = guarded(|| Self::open_on(file.clone(), Overlay::new(file.clone())?))?;
+        let index =
+            guarded(|| Self::open_on(file.clone(), Overlay::new(file.clone())?, cache_bytes))?;
         Ok(Self {
             read_only: true,
             ..index
         })
     }
 
-    fn open_on(file: Arc<dyn File>, backend: impl StorageBackend) -> Result<Self> {
+    fn open_on(
+        file: Arc<dyn File>,
+        backend: impl StorageBackend,
+        cache_bytes: usize,
+    ) -> Result<Self> {
         let db = Database::builder()
-            .set_cache_size(INDEX_CACHE_BYTES)
+            .set_cache_size(cache_bytes)
             // Verifies the checksums of all pages. Otherwise a flipped bit could make shards look missing, and segment files
             // of acknowledged shards look like leftovers of a crash.
             .set_check_integrity_on_open(true)
@@ -108,6 +112,8 @@ impl Index {
             generations: HashMap::new(),
             marks: BTreeMap::new(),
             segments: BTreeMap::new(),
+            used_bytes: 0,
+            live_bytes: 0,
             active: 0,
             unlinks: Vec::new(),
             shards: number("shards")?,
@@ -126,7 +132,7 @@ impl Index {
             .map_err(index_error)?
         {
             let (epoch, shared) = row.map_err(index_error)?;
-            index.segments.insert(
+            index.insert_segment(
                 epoch.value(),
                 decode_shared(shared.value()).ok_or_else(|| damaged("a segment"))?,
             );

@@ -107,6 +107,9 @@ pub struct Index {
     pub generations: HashMap<u64, (u64, Loc)>,
     pub marks: BTreeMap<String, Mark>,
     pub segments: BTreeMap<u64, SharedSegment>,
+    /// The sums of `used` and of `live` over `segments`. A large drive has too many segments to add them up every second.
+    pub used_bytes: u64,
+    pub live_bytes: u64,
     /// The id (epoch) of the segment that receives new records, or 0 if there is none. An id never becomes active again.
     pub active: u64,
     /// The ids of the files of deleted large shards. An id is added only after the deletion is durable in the log. A
@@ -175,13 +178,22 @@ impl Index {
     /// Adds a new, empty shared segment.
     pub fn add_segment(&mut self, epoch: u64, shared: SharedSegment) {
         self.last_epoch = self.last_epoch.max(epoch);
-        self.segments.insert(epoch, shared);
+        self.insert_segment(epoch, shared);
         self.dirty.segments.insert(epoch);
+    }
+
+    fn insert_segment(&mut self, epoch: u64, shared: SharedSegment) {
+        self.used_bytes += shared.used;
+        self.live_bytes += shared.live;
+        self.segments.insert(epoch, shared);
     }
 
     pub fn remove_segment(&mut self, epoch: u64) {
         self.freed += 1;
-        self.segments.remove(&epoch);
+        if let Some(shared) = self.segments.remove(&epoch) {
+            self.used_bytes -= shared.used;
+            self.live_bytes -= shared.live;
+        }
         self.dirty.segments.insert(epoch);
     }
 

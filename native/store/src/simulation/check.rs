@@ -98,6 +98,7 @@ impl Simulation {
         }
         assert_eq!(listed, present, "listing");
         assert_eq!(self.core().stats().shards, present.len() as u64);
+        self.core().assert_sums();
         let (mut cursor, mut damaged) = (None, BTreeSet::new());
         loop {
             let step = self

@@ -151,6 +151,8 @@ impl Simulation {
             open_files: usize::MAX,
             reserve_bytes: 1000,
             segment_bytes: MIN_SEGMENT_BYTES,
+            first_segment_bytes: MIN_SEGMENT_BYTES / 2,
+            index_cache_bytes: crate::limits::INDEX_CACHE_BYTES,
             direct_bytes: 4096,
             buffers: Buffers::new(1 << 20),
         };
