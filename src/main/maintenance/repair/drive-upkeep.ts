@@ -3,7 +3,7 @@ import type { DriveId } from '../../../shared/ids.ts'
 import { MIB } from '../../../shared/limits.ts'
 import type { Native } from '../../../shared/native.ts'
 import { count, type BackgroundTask } from '../../tasks/background.ts'
-import { eachDrive } from '../each-drive.ts'
+import { atOnceAmong, eachDrive } from '../each-drive.ts'
 import { readScrubState, saveScrubState } from './scrub-state.ts'
 
 export interface DriveUpkeepOptions {
@@ -52,7 +52,7 @@ export function scrubbing({ native, drives, periodMs }: ScrubOptions): Scrubbing
       // The task runs without pauses until every drive in `hurried` is fully scrubbed. A drive that has disappeared
       // would never finish, so take it out of the set.
       hurried = new Set(here.filter((driveId) => hurried.has(driveId)))
-      await eachDrive(here, async (driveId) => {
+      const scrub = async (driveId: DriveId): Promise<void> => {
         const now = Date.now()
         let place = places.get(driveId)
         if (place === undefined) {
@@ -84,7 +84,8 @@ export function scrubbing({ native, drives, periodMs }: ScrubOptions): Scrubbing
               : { ...readScrubState(native, driveId), scrubbedBytes: place.bytes }
           await saveScrubState(native, driveId, state)
         }
-      })
+      }
+      await eachDrive(here, scrub, atOnceAmong(here))
       return hurried.size > 0
     },
   }
@@ -100,12 +101,14 @@ export function compaction({ native, drives }: DriveUpkeepOptions): BackgroundTa
     busyMs: 20,
     async round(progress) {
       let more = false
-      await eachDrive(drives(), async (driveId) => {
+      const compact = async (driveId: DriveId): Promise<void> => {
         const step = await native.compact(driveId, COMPACT_STEP_BYTES)
         count(progress, 'bytes moved', step.movedBytes)
         count(progress, 'bytes freed', step.freedBytes)
         more ||= step.more
-      })
+      }
+      const here = drives()
+      await eachDrive(here, compact, atOnceAmong(here))
       return more
     },
   }
