@@ -21,6 +21,7 @@ export type HappeningKind =
   | 'drive-hung'
   | 'drive-failed'
   | 'drive-offline'
+  | 'drive-removed'
   | 'drive-replaced'
   | 'drive-taken-back'
   | 'drive-restored'

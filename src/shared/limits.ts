@@ -172,6 +172,8 @@ export const PG_SEAL_BYTES = 64 * GIB
  */
 export const MAX_FULL_GROUPS = 400_000
 export const MAX_DRIVES_PER_NODE = 128
+/** Nodes of all versions see this many drives of another node (cluster/gossip/record-codec.ts). */
+export const DRIVES_SEEN_BY_ALL = 64
 
 /** The most rows in one batch of metadata writes, which Postgres commits together. */
 export const MAX_BATCH_ROWS = 4000

@@ -38,9 +38,9 @@ test('512 MiB and half a core are enough for 16 clients with large objects', asR
 })
 
 test('a start says that the limits of processes and memory are too low', asRoot, async (t) => {
-  const cgroup = createCgroup({ memoryBytes: 400 * MIB, cores: 1, tasks: 100 })
+  const cgroup = createCgroup({ memoryBytes: 400 * MIB, cores: 1, tasks: 45 })
   const node = await defaultNode(t, { drives: 6, host: through(...shell(cgroup.enter)) }, () => cgroup.remove())
-  await refusesToStart(node, /limit of processes and threads is 100/)
+  await refusesToStart(node, /limit of processes and threads is 45/)
   assert.match(node.log(), /only 400 MiB of memory/)
 })
 

@@ -59,6 +59,8 @@ const EXAMPLES: Record<string, string[]> = {
   'admin metadata move': ['', '--cancel'],
   'admin metadata resume': ['--missing-hosts-are-off'],
   'cluster invite': ['', '--uses 3 --valid 30m'],
+  'admin drive add': ['/mnt/g'],
+  'admin drive remove': ['/mnt/g'],
   'admin drive list': ['', '--json'],
   'admin drive replace': ['/mnt/c'],
   'admin drive set-kind': ['ssd /mnt/a host2:/mnt/a'],

@@ -46,7 +46,7 @@ test('what cannot be expanded is refused, and does not become the name of a fold
   ])
     assert.match(String(folders(text)), /Anvil expands/, text)
   assert.match(String(folders('~/c', { ...factsWith(), homeDir: undefined })), /if HOME is set/)
-  for (const text of ['/d{1...17}', '/d{0...999999999}'.repeat(20)]) assert.match(String(folders(text)), /^1 to 16/)
+  for (const text of ['/d{1...129}', '/d{0...999999999}'.repeat(20)]) assert.match(String(folders(text)), /^1 to 128/)
 })
 
 test('a folder that is in use keeps its name', () => {

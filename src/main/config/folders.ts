@@ -59,6 +59,18 @@ export function dataDirs(text: string, state: string, facts: FolderFacts): Read<
   return { value: folders, ...(kept.length > 0 && { warning: keptName(kept) }) }
 }
 
+/** Returns what ANVIL_DATA_DIRS must be if its folders contradict those of `anvil admin drive add`, or else null. */
+export function conflictWithAdded(listed: readonly string[], added: readonly string[]): string | null {
+  const further = added.filter((path) => !listed.includes(path))
+  const nested = further.find((path) => listed.some((other) => isInside(path, other) || isInside(other, path)))
+  if (nested !== undefined)
+    return `folders that are neither within nor around ${nested}, which \`anvil admin drive add\` has added`
+  const most = MAX_DRIVES_PER_NODE - further.length
+  return listed.length > most
+    ? `at most ${most} folders, because \`anvil admin drive add\` has added ${further.length}`
+    : null
+}
+
 const keptName = (names: readonly string[]): string =>
   `folders with exactly these names are in use, so the names are not expanded: ${names.join(', ')}`
 
@@ -98,7 +110,7 @@ function expanded(name: string): string[] {
 }
 
 /** Whether the path `inner` equals `outer` or is below it. */
-function isInside(inner: string, outer: string): boolean {
+export function isInside(inner: string, outer: string): boolean {
   const way = relative(outer, inner)
   return way === '' || (way !== '..' && !way.startsWith('../') && !isAbsolute(way))
 }

@@ -24,6 +24,7 @@ const facts: PlatformFacts = {
   homeDir: undefined,
   hasContent: () => false,
   hadDrive: () => false,
+  addedDrives: () => [],
   readText: (path) => {
     const text = files[path]
     if (text === undefined) throw new Error(`ENOENT: no such file or directory, open '${path}'`)
@@ -76,6 +77,7 @@ test('an empty environment gives the documented defaults', () => {
     joinToken: null,
     mdns: true,
     bootstrapAddrs: [],
+    listedDirs: ['/srv/anvil/anvil-data/drive1'],
     dataDirs: ['/srv/anvil/anvil-data/drive1'],
     hostName: 'host1',
     zone: '',
@@ -381,7 +383,7 @@ const REFUSED: [string, string][] = [
   ['ANVIL_DATA_DIRS', 'a,./a'],
   ['ANVIL_DATA_DIRS', '/d,/d/e'],
   ['ANVIL_DATA_DIRS', ','],
-  ['ANVIL_DATA_DIRS', Array.from({ length: 17 }, (_, i) => `/d${i}`).join()],
+  ['ANVIL_DATA_DIRS', Array.from({ length: 129 }, (_, i) => `/d${i}`).join()],
   ['ANVIL_FULL_COPY_SIZE', '2MiB'],
   ['ANVIL_FULL_COPY_SIZE', '-1'],
   ['ANVIL_ERASURE_CODE', '4+0'],
@@ -496,4 +498,16 @@ test('ANVIL_NOTIFY_TENANTS names only targets that there are', () => {
   )
   for (const text of ['c=shop', 'a', 'a='])
     assert.ok(mistakes({ ANVIL_NOTIFY_TARGETS, ANVIL_NOTIFY_TENANTS: text })['ANVIL_NOTIFY_TENANTS'])
+})
+
+test('added drives follow those of ANVIL_DATA_DIRS, which must not contradict them', () => {
+  const added = { addedDrives: () => ['/mnt/b', '/mnt/c'] }
+  assert.deepEqual(config({ ANVIL_DATA_DIRS: '/mnt/c,/mnt/a' }, added).dataDirs, ['/mnt/c', '/mnt/a', '/mnt/b'])
+  assert.deepEqual(config({}, added).dataDirs, ['/srv/anvil/anvil-data/drive1', '/mnt/b', '/mnt/c'])
+  assert.deepEqual(config({ ANVIL_DATA_DIRS: 'none' }, added).dataDirs, [])
+  assert.equal(config({ ANVIL_DATA_DIRS: '/d{1...126}' }, added).dataDirs.length, 128)
+  const refusal = (dirs: string): string =>
+    JSON.stringify(loadConfig({ ANVIL_DATA_DIRS: dirs }, { ...facts, ...added }, generated))
+  assert.match(refusal('/d{1...127}'), /at most 126 folders/)
+  assert.match(refusal('/mnt'), /neither within nor around \/mnt\/b/)
 })

@@ -5,6 +5,7 @@
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os'
 import { join } from 'node:path'
+import { addedDrives } from './added-drives.ts'
 import { readSecretFile } from './secret-file.ts'
 
 export interface PlatformFacts {
@@ -33,6 +34,8 @@ export interface PlatformFacts {
    * Whether the list of drives in `stateDir` has a drive at `path`. This is true even if the disk is not mounted now.
    */
   hadDrive(stateDir: string, path: string): boolean
+  /** The folders that `anvil admin drive add` has given to the node of `stateDir`. */
+  addedDrives(stateDir: string): string[]
 }
 
 export function platformFacts(): PlatformFacts {
@@ -48,6 +51,7 @@ export function platformFacts(): PlatformFacts {
     hasIpv6: Object.values(interfaces).some((addresses) => addresses?.some(({ family }) => family === 'IPv6')),
     readable,
     readText: readSecretFile,
+    addedDrives,
   }
 }
 

@@ -133,7 +133,7 @@ export const CHECKS = {
     severity: 'warning',
     summary: 'Objects are stored only once',
     atRisk: 'the loss of a drive loses them',
-    next: 'add a drive to ANVIL_DATA_DIRS, or a host with `anvil cluster invite`. Anvil then rewrites them by itself',
+    next: 'add a drive with `anvil admin drive add`, or a host with `anvil cluster invite`. Anvil then rewrites them by itself',
   },
   'host-needed': {
     severity: 'warning',
@@ -154,6 +154,12 @@ export const CHECKS = {
     summary: 'The metadata mirror is incomplete',
     atRisk: 'the metadata survives fewer losses than it should',
     next: 'bring back the hosts and drives that are away. After a change, it mends itself: `anvil cluster status --watch`',
+  },
+  'drives-unseen': {
+    severity: 'warning',
+    summary: 'A node of an earlier version does not see all drives',
+    atRisk: 'it cannot read objects that need those drives, and answers 503 for them',
+    next: 'upgrade that node, or send it no requests. `anvil cluster status` shows the versions',
   },
   'drive-full': {
     severity: 'warning',

@@ -89,6 +89,9 @@ export class MetadataMirror {
   #embedded: { origin: BackupOrigin; systemId: string } | null = null
   #hasPeers = false
   #isStarted = false
+  /** Whether the embedded Postgres has started without a mirror. */
+  #isSkipped = false
+  #lateStart: Promise<void> = Promise.resolve()
   #lastShortMs = 0
 
   constructor(options: MetadataMirrorOptions) {
@@ -132,8 +135,23 @@ export class MetadataMirror {
     if (place.host !== null) this.#lone.watch()
   }
 
+  /**
+   * Call this when the running node has got a further drive. A node that had too few drives for a mirror starts it now.
+   * @returns whether it has done so
+   */
+  async driveAdded(): Promise<boolean> {
+    if (!this.#isSkipped || this.#options.logs.isWatching || this.#wanted() === 0) return false
+    this.#isSkipped = this.#isStarted = false
+    this.#lateStart = this.#lone.stop().then(() => this.start())
+    await this.#lateStart
+    return true
+  }
+
   /** Stops the mirror. Call it before the drives are closed. */
   async stop(): Promise<void> {
+    this.#isSkipped = false
+    // The caller of `driveAdded` gets the error of a late start.
+    await Promise.allSettled([this.#lateStart])
     await this.#lone.stop()
     await this.#options.logs.each((watch) => watch.leave())
   }
@@ -252,7 +270,8 @@ export class MetadataMirror {
     const { native, config, drives, logger } = node
     // The mirror is turned off, but the drives may still hold an older mirror. Record on them that it is incomplete
     // from now on, so that a restore knows that commits are missing.
-    if (this.#wanted() === 0) return noteGap(native, drives.readable())
+    this.#isSkipped = this.#wanted() === 0
+    if (this.#isSkipped) return noteGap(native, drives.readable())
     const { key, isNew } = recoveryKey(config.stateDir)
     if (isNew) this.newRecoveryKey = key
     try {
@@ -328,8 +347,12 @@ export class MetadataMirror {
     if (config.metadataCopies !== null) return config.metadataCopies
     // Keep no mirror if the only drive is on the same disk as the database, because both would be lost together.
     // Otherwise, use one more drive than the erasure code has parity shards (`m`). Full drives count here too, because
-    // they still accept the WAL.
-    const isPointless = cluster.content === null && drives.all().length < 2 && drives.open().every(drives.isOnStateDisk)
+    // they still accept the WAL. A mirror that runs goes on when drives are removed.
+    const isPointless =
+      this.#embedded === null &&
+      cluster.content === null &&
+      drives.all().length < 2 &&
+      drives.open().every(drives.isOnStateDisk)
     return isPointless ? 0 : (groups.codeOf(this.#usable())?.m ?? 0) + 1
   }
 

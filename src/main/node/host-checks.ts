@@ -10,6 +10,8 @@ import { neededTasks, taskLimit } from './task-limit.ts'
 
 const WANTED_OPEN_FILES = 8192
 const LEAST_OPEN_FILES = 512
+/** The folder, the lock, the index, two segments and their handles for direct writes, and one file that is read. */
+const LEAST_DRIVE_FILES = 8
 const WANTED_MEMORY_BYTES = 512 * MIB
 const LEAST_STATE_BYTES = 256 * MIB
 const WANTED_STATE_BYTES = 2 * GIB
@@ -23,20 +25,27 @@ export interface HostFindings {
 }
 
 export function checkHost(config: Config): HostFindings {
+  const findings = checkLimits(config)
+  checkMemory(findings)
+  checkStateFolder(config, findings)
+  return findings
+}
+
+/** The checks that depend on the number of drives. */
+export function checkLimits(config: Config): HostFindings {
   const findings: HostFindings = { mistakes: [], warnings: [] }
   checkOpenFiles(config, findings)
   checkTasks(config, findings)
-  checkMemory(findings)
-  checkStateFolder(config, findings)
   return findings
 }
 
 function checkOpenFiles(config: Config, { mistakes, warnings }: HostFindings): void {
   const { openFiles, maxConnections } = config
   const { s3Connections } = openFilesBudget(config)
-  if (openFiles < LEAST_OPEN_FILES) {
+  const least = Math.max(LEAST_OPEN_FILES, LEAST_OPEN_FILES / 2 + LEAST_DRIVE_FILES * config.dataDirs.length)
+  if (openFiles < least) {
     mistakes.push(
-      `the limit of open files is ${openFiles}, Anvil needs at least ${LEAST_OPEN_FILES}: ` +
+      `the limit of open files is ${openFiles}, Anvil needs at least ${least}: ` +
         `raise it (ulimit -n ${WANTED_OPEN_FILES})`,
     )
   } else if (openFiles < WANTED_OPEN_FILES || s3Connections < maxConnections) {

@@ -4,6 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DeploymentId, NodeId } from '../../shared/ids.ts'
+import { MAX_DRIVES_PER_NODE } from '../../shared/limits.ts'
 import type { NativePlane } from '../../shared/native/plane.ts'
 import { announcementOf, ClusterDrives } from '../cluster/cluster-drives.ts'
 import type { Config } from '../config/contract.ts'
@@ -147,6 +148,7 @@ export async function joinPeers(options: PeersOptions): Promise<Peers> {
         version: FULL_VERSION,
         startedMs: Date.now(),
         drives: announcementOf(local.all),
+        maxDrives: MAX_DRIVES_PER_NODE,
       },
       knownNodes: () => registered.nodes(),
     })

@@ -6,8 +6,10 @@ import type { Config } from '../config/contract.ts'
 
 /** The threads of Node.js, gRPC, QUIC and the addon's runtime, on a small host. */
 const PROCESS_THREADS = 16
-/** See `start_threads` in native/store/src/driver/mod.rs. */
-const DRIVE_THREADS = 28
+/** The threads of an idle drive, and one that opens it or works for it (native/store/src/driver/mod.rs). */
+const DRIVE_THREADS = 3
+/** The further threads of a drive that is as busy as it can be. */
+const BUSY_DRIVE_THREADS = 24
 /** The processes of Postgres itself, and one for each connection of a start. */
 const POSTGRES_PROCESSES = 16
 /** Threads and processes that exist only for a while, such as those for blocking work and for vacuum. */
@@ -19,7 +21,7 @@ export function neededTasks(config: Config): { least: number; wanted: number } {
   const threads = PROCESS_THREADS + config.gatewayThreads + config.workers + DRIVE_THREADS * config.dataDirs.length
   const least = threads + (isEmbedded ? POSTGRES_PROCESSES : 0)
   const backends = isEmbedded ? config.databaseConnections.total + GRPC_CONNECTIONS : 0
-  return { least, wanted: least + backends + PASSING_TASKS }
+  return { least, wanted: least + BUSY_DRIVE_THREADS * config.dataDirs.length + backends + PASSING_TASKS }
 }
 
 /** Returns the lowest limit that this process can see, or Infinity. `ulimit -u` does not apply to root. */

@@ -3,11 +3,12 @@
  * node.
  */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, beforeEach, afterEach, test } from 'node:test'
 import pino from 'pino'
+import { KnownDrives } from '../../../src/main/cluster/drives/known-drives.ts'
 import { LocalDrives, type LocalDrivesOptions } from '../../../src/main/cluster/drives/local-drives.ts'
 import type { DriveRecord } from '../../../src/main/metadata/contract.ts'
 import { randomId, type DeploymentId, type DriveId, type NodeId } from '../../../src/shared/ids.ts'
@@ -151,4 +152,25 @@ test('a drive has its free space from the moment it is online, so that it is not
     free.map((bytes) => bytes > 0),
     [true, true],
   )
+})
+
+test('a drive beyond the 64th is created only when all nodes can see it, and opened in any case', async () => {
+  let obstacle = 'a node is too old'
+  // These count as drives of the node, although their disks are away.
+  const known = KnownDrives.load(folder)
+  for (let i = 0; i < 63; i++) known.remember(join(folder, `away${i}`), randomId<DriveId>())
+  const restarted = async (): Promise<void> => {
+    await drives.stop()
+    drives = new LocalDrives({ ...options, whyNoFurtherDrives: () => Promise.resolve(obstacle) })
+    await drives.start()
+  }
+  await restarted()
+  assert.deepEqual([states(), drives.all[1]!.reason], [['online', 'offline'], obstacle])
+  assert.equal((await drives.add(join(folder, 'd3'))).reason, obstacle)
+  assert.deepEqual(readdirSync(folder).toSorted(), ['d1', 'drives.json'])
+  obstacle = ''
+  await until('it is created', () => states()[1] === 'online')
+  obstacle = 'a node was rolled back'
+  await restarted()
+  assert.deepEqual(states(), ['online', 'online'])
 })

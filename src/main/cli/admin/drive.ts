@@ -8,6 +8,7 @@ import { replaceDrive, takeDriveBack } from '../../admin/losses.ts'
 import { driveIn, drivesOfHost, knownDriveAt } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'
 import { addDriveKindCommand } from './classes/drive-kind.ts'
+import { addDriveChangeCommands } from './drive-changes.ts'
 import { withNames } from './named.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printJson, printLine, printRows } from '../output.ts'
@@ -29,6 +30,7 @@ export function addDriveCommands(admin: Command): void {
         ['driveId', 'name', 'state', 'kind', 'size'],
       )
     })
+  addDriveChangeCommands(drive)
   drive
     .command('replace <host:/path|path|id>')
     .description(

@@ -11,16 +11,17 @@ import { reserveBytes, type LocalDrive, type LocalDrivesOptions } from './local-
 
 type DriveInfo = Awaited<ReturnType<Native['openDrive']>>
 type EarlyDrive = Pick<LocalDrive, 'path' | 'driveId' | 'state' | 'drained'>
+type EarlyDrivesOptions = Pick<LocalDrivesOptions, 'native' | 'logger' | 'stateDir' | 'paths' | 'share'>
 
 const RETRY_MS = 1000
 
 export class EarlyDrives {
-  readonly #options: Pick<LocalDrivesOptions, 'native' | 'logger' | 'stateDir' | 'paths' | 'openFiles'>
+  readonly #options: EarlyDrivesOptions
   readonly #open = new Map<string, DriveInfo>()
   readonly #attempts = new Map<string, Promise<void>>()
   #timer: NodeJS.Timeout | undefined
 
-  constructor(options: Pick<LocalDrivesOptions, 'native' | 'logger' | 'stateDir' | 'paths' | 'openFiles'>) {
+  constructor(options: EarlyDrivesOptions) {
     this.#options = options
   }
 
@@ -71,12 +72,15 @@ export class EarlyDrives {
   }
 
   async #tryOpen(path: string, deploymentId: DeploymentId): Promise<void> {
-    const { native, stateDir, openFiles } = this.#options
+    const { native, stateDir, paths, share } = this.#options
     const found = await native.probeDrive(path)
     if (found.state !== 'drive' || found.deploymentId !== deploymentId) return
     const { driveId } = found
     if (!KnownDrives.load(stateDir).all.some((known) => known.driveId === driveId)) return
     const reserve = reserveBytes(bytesOf(await statfs(path)).totalBytes)
-    this.#open.set(path, await native.openDrive({ path, deploymentId, driveId, reserveBytes: reserve, openFiles }))
+    this.#open.set(
+      path,
+      await native.openDrive({ path, deploymentId, driveId, reserveBytes: reserve, ...share?.(paths) }),
+    )
   }
 }

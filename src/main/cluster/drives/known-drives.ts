@@ -41,6 +41,7 @@ export class KnownDrives {
 
   /** Records durably that this drive is at this path. */
   remember(path: string, driveId: DriveId): void {
+    if (this.at(path)?.driveId === driveId) return
     const others = this.#drives.filter((drive) => drive.path !== path && drive.driveId !== driveId)
     this.#save([...others, { path, driveId }])
   }

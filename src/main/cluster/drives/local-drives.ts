@@ -13,19 +13,21 @@ import { stat, statfs } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { bytesOf } from '../../../shared/file-systems.ts'
 import { randomId, type DeploymentId, type DriveId, type NodeId } from '../../../shared/ids.ts'
-import { BACKGROUND_END_MS, GIB, MIB } from '../../../shared/limits.ts'
+import { BACKGROUND_END_MS, DRIVES_SEEN_BY_ALL, GIB, MIB } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { nativeErrorKind, type DriveStats, type Native } from '../../../shared/native.ts'
 import { lookOnNews, type RegionNews } from '../../../shared/region-news.ts'
 import type { DriveKind } from '../../../shared/s3/storage-classes.ts'
-import type { MetadataPart } from '../../metadata/contract.ts'
+import type { DriveShare } from '../../config/drive-share.ts'
+import type { DriveRecord, MetadataPart } from '../../metadata/contract.ts'
 import { detectKind } from './drive-kind.ts'
 import type { EarlyDrives } from './early-drives.ts'
+import { folderVerdict } from './folder-verdict.ts'
 import { KnownDrives } from './known-drives.ts'
 
 export type DriveState = 'online' | 'full' | 'hung' | 'failed' | 'offline'
 
-/** The current state of the drive in one folder of ANVIL_DATA_DIRS. */
+/** The current state of the drive in one folder. */
 export interface LocalDrive {
   path: string
   driveId: DriveId | null
@@ -48,8 +50,10 @@ export interface LocalDrivesOptions {
   logger: Logger
   stateDir: string
   paths: readonly string[]
-  /** How many segment files each drive may keep open. @default no limit */
-  openFiles?: number
+  /** What each drive may use if the node has these folders. @default the addon's defaults */
+  share?: (paths: readonly string[]) => DriveShare
+  /** Says why no drive beyond DRIVES_SEEN_BY_ALL may be created now, or '' if one may. */
+  whyNoFurtherDrives?(): Promise<string>
   deploymentId: DeploymentId
   nodeId: NodeId
   /**
@@ -61,6 +65,12 @@ export interface LocalDrivesOptions {
   early?: Pick<EarlyDrives, 'offer' | 'release' | 'close'>
   /** Called when a drive is open, before it is used. If this throws, the drive stays offline. */
   admit?(driveId: DriveId): Promise<void>
+}
+
+/** What a round of checks has read once for all drives. */
+interface Seen {
+  stats: ReadonlyMap<string, DriveStats>
+  known(): KnownDrives
 }
 
 /** How often the states of the drives are read, and missing drives are looked for. */
@@ -104,22 +114,15 @@ export class LocalDrives extends EventEmitter<{
   #outOfUsePolling: { stop(): void } | null = null
   /** The running check of each drive, by path. The checks are separate, so a hung disk delays no other drive. */
   readonly #checks = new Map<string, Promise<void>>()
+  /** The folder that is being removed. It gets no new drive meanwhile. */
+  #leaving: string | null = null
+  /** The running query for the region's drives. Drives that open together share it. */
+  #listing: Promise<DriveRecord[]> | null = null
 
   constructor(options: LocalDrivesOptions) {
     super()
     this.#options = options
-    for (const path of options.paths) {
-      this.#drives.set(path, {
-        path,
-        driveId: null,
-        state: 'offline',
-        reason: 'not opened yet',
-        drained: false,
-        totalBytes: 0,
-        freeBytes: 0,
-        fileSystem: '',
-      })
-    }
+    for (const path of options.paths) this.#drives.set(path, unopened(path))
   }
 
   /** Tries to open each drive once. May be called again after an error. @throws AnvilError MetadataUnavailable */
@@ -128,17 +131,48 @@ export class LocalDrives extends EventEmitter<{
     await this.#countDrives()
     await this.#readOutOfUse()
     await Promise.all(this.all.map((drive) => this.#check(drive)))
-    this.#readStates()
+    this.#readStates(this.#stats())
     if (this.readable.length > 0) this.#warnOfUnlisted()
     this.#timer ??= setInterval(() => {
-      for (const drive of this.all) void this.#check(drive)
-      this.#readStates()
+      const stats = this.#stats()
+      // All checks of this round share one reading of drives.json.
+      let known: KnownDrives | undefined
+      const seen = { stats, known: () => (known ??= KnownDrives.load(this.#options.stateDir)) }
+      for (const drive of this.all) if (drive.path !== this.#leaving) void this.#check(drive, seen)
+      this.#readStates(stats)
     }, WATCH_MS)
     this.#outOfUsePolling ??= lookOnNews({
       news: this.#options.news,
       everyMs: () => OUT_OF_USE_EVERY_MS,
       look: () => this.#pollOutOfUse(),
     })
+  }
+
+  /**
+   * Opens or creates the drive in a further folder. If that fails, the folder is not added, and the result has no
+   * `driveId`, but a `reason`.
+   */
+  async add(path: string): Promise<LocalDrive> {
+    const drive = unopened(path)
+    await this.#check(drive)
+    return drive
+  }
+
+  /** Closes and forgets the drive in a folder, unless `giveUp` throws. While that runs, the folder is left alone. */
+  async remove(path: string, giveUp: () => Promise<void>): Promise<void> {
+    this.#leaving = path
+    try {
+      await this.#checks.get(path)
+      await giveUp()
+      const drive = this.#drives.get(path)
+      this.#drives.delete(path)
+      KnownDrives.load(this.#options.stateDir).forget(path)
+      this.emit('change')
+      if (drive !== undefined && isOpen(drive)) await this.#options.native.closeDrive(drive.driveId!)
+      await this.#options.early?.close(path)
+    } finally {
+      this.#leaving = null
+    }
   }
 
   async #pollOutOfUse(): Promise<boolean> {
@@ -227,10 +261,10 @@ export class LocalDrives extends EventEmitter<{
   }
 
   /** Checks one drive, and opens it if it is offline. If a check is already running, returns that check. */
-  #check(drive: LocalDrive): Promise<void> {
+  #check(drive: LocalDrive, seen?: Seen): Promise<void> {
     const running =
       this.#checks.get(drive.path) ??
-      this.#inspect(drive)
+      this.#inspect(drive, seen)
         .catch((error: unknown) =>
           this.#options.logger.error(
             { err: error, path: drive.path },
@@ -242,14 +276,11 @@ export class LocalDrives extends EventEmitter<{
     return running
   }
 
-  async #inspect(drive: LocalDrive): Promise<void> {
-    if (
-      isOpen(drive) &&
-      this.#options.native.driveStats().some(({ driveId, state }) => driveId === drive.driveId && state === 'gone')
-    )
-      await this.#closeVanished(drive)
-    if (drive.driveId !== null && KnownDrives.load(this.#options.stateDir).at(drive.path) === undefined)
-      await this.#closeReplaced(drive)
+  async #inspect(drive: LocalDrive, seen: Seen | undefined): Promise<void> {
+    if (seen !== undefined && drive.driveId !== null) {
+      if (isOpen(drive) && seen.stats.get(drive.driveId)?.state === 'gone') await this.#closeVanished(drive)
+      if (seen.known().at(drive.path) === undefined) await this.#closeReplaced(drive)
+    }
     if (drive.state === 'offline') await this.#tryOpen(drive)
   }
 
@@ -293,7 +324,7 @@ export class LocalDrives extends EventEmitter<{
           deploymentId,
           driveId: expected,
           reserveBytes: reserveBytes(totalBytes),
-          openFiles: this.#options.openFiles,
+          ...this.#options.share?.([...new Set([...this.#drives.keys(), drive.path])]),
         }))
       const driveId = info.driveId as DriveId
       try {
@@ -308,6 +339,7 @@ export class LocalDrives extends EventEmitter<{
       drive.driveId = driveId
       drive.totalBytes = totalBytes
       drive.freeBytes = freeBytes
+      this.#drives.set(drive.path, drive)
       this.#noteDrained(drive)
       this.#set(drive, 'online', '')
       logger.info(
@@ -342,52 +374,27 @@ export class LocalDrives extends EventEmitter<{
    */
   async #prepare(drive: LocalDrive): Promise<DriveId | null> {
     const { native, metadata, deploymentId, nodeId, stateDir, logger } = this.#options
+    const { path } = drive
     const known = KnownDrives.load(stateDir)
-    const here = known.at(drive.path)
-    const found = await native.probeDrive(drive.path)
-    switch (found.state) {
-      case 'drive': {
-        if (found.deploymentId !== deploymentId)
-          return this.#offline(drive, `its folder holds a drive of another deployment (${found.deploymentId})`)
-        const registered = (await metadata.drives.list()).find(({ driveId }) => driveId === found.driveId)
-        if (registered?.state === 'lost') {
-          return this.#offline(
-            drive,
-            `its folder holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${drive.path}" ` +
-              'uses it and its data again, and an empty folder becomes a new drive',
-          )
-        }
-        // A drive belongs to this node if the database or drives.json says so. drives.json alone is not enough: an
-        // operator may replace a drive and then bring it back with `drive replace --undo`. Then only the database lists
-        // that drive, and drives.json may list its replacement at the same path.
-        const isOurs = registered?.nodeId === nodeId || known.all.some((other) => other.driveId === found.driveId)
-        if (here !== undefined && !isOurs) {
-          return this.#offline(
-            drive,
-            `its folder holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: ` +
-              `run "anvil admin drive replace ${drive.path}" if that one is gone for good`,
-          )
-        }
-        return found.driveId as DriveId
-      }
-      case 'foreign':
-        return this.#offline(drive, `its folder holds other files (${found.found}). Give Anvil a folder of its own`)
-      case 'missing':
-      case 'empty': {
-        if (here !== undefined) {
-          return this.#offline(
-            drive,
-            `its folder is ${found.state}. Mount its disk. ` +
-              `If the disk is gone for good, run "anvil admin drive replace ${drive.path}"`,
-          )
-        }
-        const driveId = randomId<DriveId>()
-        await native.createDrive(drive.path, deploymentId, driveId)
-        logger.info({ drive: driveId, path: drive.path }, 'new drive')
-        this.emit('created', driveId, drive.path)
-        return driveId
-      }
-    }
+    const registered = (): Promise<DriveRecord[]> =>
+      (this.#listing ??= metadata.drives.list().finally(() => (this.#listing = null)))
+    const verdict = await folderVerdict(path, await native.probeDrive(path), {
+      deploymentId,
+      nodeId,
+      known,
+      registered,
+    })
+    if (verdict.does === 'open') return verdict.driveId
+    if (verdict.does === 'refuse') return this.#offline(drive, verdict.reason)
+    // The drives that exist count first, and then the other folders in their order.
+    const paths = new Set([...known.all.map((one) => one.path), ...this.#drives.keys(), path])
+    const obstacle = [...paths].indexOf(path) < DRIVES_SEEN_BY_ALL ? '' : await this.#options.whyNoFurtherDrives?.()
+    if (obstacle) return this.#offline(drive, obstacle)
+    const driveId = randomId<DriveId>()
+    await native.createDrive(path, deploymentId, driveId)
+    logger.info({ drive: driveId, path }, 'new drive')
+    this.emit('created', driveId, path)
+    return driveId
   }
 
   #offline(drive: LocalDrive, reason: string): null {
@@ -395,8 +402,11 @@ export class LocalDrives extends EventEmitter<{
     return null
   }
 
-  #readStates(): void {
-    const stats = new Map<string, DriveStats>(this.#options.native.driveStats().map((entry) => [entry.driveId, entry]))
+  #stats(): Seen['stats'] {
+    return new Map(this.#options.native.driveStats().map((entry) => [entry.driveId, entry]))
+  }
+
+  #readStates(stats: Seen['stats']): void {
     for (const drive of this.#drives.values()) {
       const entry = drive.driveId === null ? undefined : stats.get(drive.driveId)
       if (entry === undefined || entry.state === 'gone' || drive.state === 'offline') continue
@@ -415,6 +425,8 @@ export class LocalDrives extends EventEmitter<{
     if (drive.state === state && drive.reason === reason) return
     drive.state = state
     drive.reason = reason
+    // A folder that could not be added is no drive of this node. Only the operator who has tried gets the reason.
+    if (!this.#drives.has(drive.path)) return
     if (state !== 'online')
       this.#options.logger.error(
         { path: drive.path, drive: drive.driveId, state },
@@ -424,6 +436,17 @@ export class LocalDrives extends EventEmitter<{
     this.emit('change')
   }
 }
+
+const unopened = (path: string): LocalDrive => ({
+  path,
+  driveId: null,
+  state: 'offline',
+  reason: 'not opened yet',
+  drained: false,
+  totalBytes: 0,
+  freeBytes: 0,
+  fileSystem: '',
+})
 
 const isOpen = (drive: LocalDrive): boolean => drive.driveId !== null && drive.state !== 'offline'
 

@@ -1,6 +1,12 @@
-/** Encodes, signs, decodes and verifies the record in which a member describes itself. */
+/**
+ * Encodes, signs, decodes and verifies the record in which a member describes itself.
+ *
+ * Earlier versions refuse a record of more than MAX_GOSSIP_RECORD_BYTES, or with more than DRIVES_SEEN_BY_ALL drives in
+ * its list, and with it the whole message. So further drives are in a second list, at the end, which those versions
+ * skip. Its sizes are rounded down, so that all drives of a node fit.
+ */
 import { createHash } from 'node:crypto'
-import { MAX_GOSSIP_RECORD_BYTES } from '../../../shared/limits.ts'
+import { DRIVES_SEEN_BY_ALL, MAX_DRIVES_PER_NODE, MAX_GOSSIP_RECORD_BYTES, MIB } from '../../../shared/limits.ts'
 import type { DriveId, NodeId } from '../../../shared/ids.ts'
 import { DRIVE_KINDS } from '../../../shared/s3/storage-classes.ts'
 import type { MemberDrive, MemberRecord } from '../membership/contract.ts'
@@ -16,7 +22,8 @@ export const MAX_INCARNATION = 2 ** 48
 const MAX_NAME_BYTES = 128
 const MAX_ADDR_BYTES = 512
 export const MAX_ADDRS = 16
-const MAX_DRIVES = 64
+/** The unit of the sizes in the second list of drives. Up to 32 TiB then take three bytes. */
+const COARSE_BYTES = 16 * MIB
 const MAX_DRIVE_BYTES = 256
 const MAX_SIGNATURE_BYTES = 128
 const LEAVING = 1
@@ -27,7 +34,7 @@ const PURPOSE = Buffer.from('anvil member record 1\0')
 
 /** Encodes and signs this node's record. @throws RangeError if it has too many addresses, or a name is too long */
 export function signRecord(record: MemberRecord, leaving: boolean, sign: SwimOptions['sign']): SignedRecord {
-  const body = encodeRecord(record, leaving)
+  const body = fittingBody(record, leaving)
   try {
     if (body.length > MAX_GOSSIP_RECORD_BYTES) throw new WireError(`${body.length} bytes`)
     decodeRecord(body)
@@ -64,7 +71,20 @@ export function readNodeId(input: Reader): NodeId {
   return id as NodeId
 }
 
-function encodeRecord(record: MemberRecord, leaving: boolean): Uint8Array {
+/**
+ * A node with many drives has little room for addresses. If its record is too large, all drives go into the second
+ * list. If that is not enough, its last addresses are left out.
+ */
+function fittingBody(record: MemberRecord, leaving: boolean): Uint8Array {
+  let body = encodeRecord(record, leaving, DRIVES_SEEN_BY_ALL)
+  if (record.drives.length <= DRIVES_SEEN_BY_ALL) return body
+  for (let kept = record.addrs.length; body.length > MAX_GOSSIP_RECORD_BYTES && kept > 0; kept--)
+    body = encodeRecord({ ...record, addrs: record.addrs.slice(0, kept) }, leaving, 0)
+  return body
+}
+
+/** @param listed how many drives go into the first list */
+function encodeRecord(record: MemberRecord, leaving: boolean, listed: number): Uint8Array {
   const out = new Writer()
   out
     .text(record.nodeId)
@@ -75,19 +95,25 @@ function encodeRecord(record: MemberRecord, leaving: boolean): Uint8Array {
   out.number(record.addrs.length)
   for (const addr of record.addrs) out.text(addr)
   out.text(record.grpcAddr).text(record.version).number(record.startedMs)
-  out.number(record.drives.length)
-  for (const drive of record.drives) {
+  writeDrives(out, record.drives.slice(0, listed), 1)
+  out.number(record.maxDrives ?? 0)
+  writeDrives(out, record.drives.slice(listed), COARSE_BYTES)
+  return out.end()
+}
+
+function writeDrives(out: Writer, drives: readonly MemberDrive[], unitBytes: number): void {
+  out.number(drives.length)
+  for (const drive of drives) {
     out.bytes(
       new Writer(64)
         .raw(Buffer.from(drive.driveId, 'hex'))
         .byte(DRIVE_STATES.indexOf(drive.state))
-        .number(drive.totalBytes)
-        .number(drive.freeBytes)
+        .number(Math.floor(drive.totalBytes / unitBytes))
+        .number(Math.floor(drive.freeBytes / unitBytes))
         .byte(drive.kind === undefined ? 0 : DRIVE_KINDS.indexOf(drive.kind) + 1)
         .end(),
     )
   }
-  return out.end()
 }
 
 function decodeRecord(body: Uint8Array): { record: MemberRecord; leaving: boolean } {
@@ -102,19 +128,37 @@ function decodeRecord(body: Uint8Array): { record: MemberRecord; leaving: boolea
   const grpcAddr = input.text(MAX_ADDR_BYTES)
   const version = input.text(MAX_NAME_BYTES)
   const startedMs = input.number()
-  const drives = Array.from({ length: input.number(MAX_DRIVES) }, () => decodeDrive(input.bytes(MAX_DRIVE_BYTES)))
-  return {
-    record: { nodeId, processId, incarnation, region, zone, addrs, grpcAddr, version, startedMs, drives },
-    leaving,
+  const drives = readDrives(input, DRIVES_SEEN_BY_ALL, 1)
+  const record: MemberRecord = {
+    nodeId,
+    processId,
+    incarnation,
+    region,
+    zone,
+    addrs,
+    grpcAddr,
+    version,
+    startedMs,
+    drives,
   }
+  // The records of earlier versions end here.
+  if (input.left === 0) return { record, leaving }
+  const maxDrives = input.number()
+  if (maxDrives > 0) record.maxDrives = maxDrives
+  drives.push(...readDrives(input, MAX_DRIVES_PER_NODE, COARSE_BYTES))
+  return { record, leaving }
 }
 
-function decodeDrive(bytes: Uint8Array): MemberDrive {
+const readDrives = (input: Reader, most: number, unitBytes: number): MemberDrive[] =>
+  Array.from({ length: input.number(most) }, () => decodeDrive(input.bytes(MAX_DRIVE_BYTES), unitBytes))
+
+function decodeDrive(bytes: Uint8Array, unitBytes: number): MemberDrive {
   const input = new Reader(bytes)
   const driveId = Buffer.from(input.raw(16)).toString('hex') as DriveId
   // Treat a state that only a newer version knows as `full`, so that the drive gets no new shards.
   const state = DRIVE_STATES[input.byte()] ?? 'full'
-  const drive = { driveId, state, totalBytes: input.number(), freeBytes: input.number() }
+  const size = (): number => input.number(Number.MAX_SAFE_INTEGER / unitBytes) * unitBytes
+  const drive = { driveId, state, totalBytes: size(), freeBytes: size() }
   // The entries of earlier versions end here.
   const kind = input.left === 0 ? undefined : DRIVE_KINDS[input.byte() - 1]
   return kind === undefined ? drive : { ...drive, kind }

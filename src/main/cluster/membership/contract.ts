@@ -42,6 +42,8 @@ export interface MemberRecord {
   /** When the node's process started, by the clock of that node. */
   startedMs: number
   drives: MemberDrive[]
+  /** How many drives of another node this one can see. Earlier versions do not say, and see DRIVES_SEEN_BY_ALL. */
+  maxDrives?: number
 }
 
 export interface Member extends MemberRecord {

@@ -2,10 +2,11 @@
  * Settings for the global and the regional database, which are in the embedded Postgres or on the operator's own
  * servers.
  */
-import { MAX_DRIVES_PER_NODE } from '../../../shared/limits.ts'
 import { connectionShares, defaultConnections, GRPC_CONNECTIONS, leastConnections } from '../connections.ts'
 import * as form from '../values.ts'
 import type { ReadSetting } from '../setting.ts'
+
+const MAX_METADATA_COPIES = 16
 
 /** The largest allowed value of ANVIL_DATABASE_CONNECTIONS. Postgres does not work well with more connections. */
 const MAX_DATABASE_CONNECTIONS = 10_000
@@ -80,7 +81,7 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
         'How many drives hold the log of the metadata mirror. In a cluster, they are on as many hosts as possible. ' +
         'With 0, there is no mirror.',
       shown: 'one more than the drives that may be lost',
-      read: (text) => (text === 'auto' ? { value: null } : form.integer(text, 0, MAX_DRIVES_PER_NODE)),
+      read: (text) => (text === 'auto' ? { value: null } : form.integer(text, 0, MAX_METADATA_COPIES)),
       unset: null,
     }),
     undeleteMs: setting('ANVIL_UNDELETE_SECS', {

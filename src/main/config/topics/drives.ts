@@ -7,17 +7,26 @@ import * as form from '../values.ts'
 import type { ReadSetting } from '../setting.ts'
 
 export function driveSettings(setting: ReadSetting, facts: PlatformFacts, stateDir: string) {
+  const added = facts.addedDrives(stateDir)
+  const listedDirs = setting('ANVIL_DATA_DIRS', {
+    group: 'Drives',
+    meaning:
+      'Folders for the data, separated by commas, each on a drive of its own. ' +
+      '`~/` and ranges such as `/mnt/d{1...4}` are expanded. `anvil admin drive add` adds further ones. ' +
+      'With `none`, the node keeps no data and serves what lies on the other nodes.',
+    shown: '`drive1` in ANVIL_STATE_DIR',
+    read(text) {
+      const listed = folders.dataDirs(text, stateDir, facts)
+      const must = 'value' in listed ? folders.conflictWithAdded(listed.value, added) : null
+      return must === null ? listed : { must }
+    },
+    unset: [join(stateDir, 'drive1')],
+  })
   return {
-    dataDirs: setting('ANVIL_DATA_DIRS', {
-      group: 'Drives',
-      meaning:
-        'Folders for the data, separated by commas, each on a drive of its own. ' +
-        '`~/` and ranges such as `/mnt/d{1...4}` are expanded. ' +
-        'With `none`, the node keeps no data and serves what lies on the other nodes.',
-      shown: '`drive1` in ANVIL_STATE_DIR',
-      read: (text) => folders.dataDirs(text, stateDir, facts),
-      unset: [join(stateDir, 'drive1')],
-    }),
+    /** The folders that ANVIL_DATA_DIRS names. */
+    listedDirs,
+    /** The folders of all drives at the start: `listedDirs`, and then those of `anvil admin drive add`. */
+    dataDirs: listedDirs.length === 0 ? [] : [...new Set([...listedDirs, ...added])],
     hostName: setting('ANVIL_HOST_NAME', {
       group: 'Drives',
       meaning: 'The name by which the status shows this node, and by which commands find it.',

@@ -1,11 +1,13 @@
 /** Step 4 of a node's start: opens the drives and the port for peers, takes the node's lease, and joins the cluster. */
-import { openFilesBudget } from '../../config/open-files.ts'
+import { driveShare } from '../../config/drive-share.ts'
 import { databaseOf } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { watchClasses, type ClassWatch } from '../../cluster/class-watch.ts'
 import { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import { RegionWatch } from '../../cluster/region-watch.ts'
 import { Slowness } from '../../cluster/slowness.ts'
+import { whyNoFurtherDrives } from '../../cluster/unseen-drives.ts'
+import { remembered } from '../../tasks/remembered.ts'
 import { noteAddresses, noteDrives, noteMembers } from '../happenings.ts'
 import { NodeLease, type NodeLeaseOptions } from '../lease.ts'
 import { followNodes } from './known-nodes.ts'
@@ -19,6 +21,9 @@ import { FULL_VERSION } from '../version.ts'
 import type { NodeProcess } from './process.ts'
 import type { NodeStation } from './station.ts'
 import type { NodeStorage } from './storage.ts'
+
+/** Drives that wait for an upgrade of other nodes ask the database this often. */
+const NODES_TTL_MS = 3000
 
 export interface NodeCluster {
   /** The node's id and address, for messages. */
@@ -137,6 +142,7 @@ async function openDrives(
     walPosition: () =>
       (logs.regional.receiver.status()?.position ?? 0) + (logs.global.receiver.status()?.position ?? 0),
   })
+  const registeredNodes = remembered(NODES_TTL_MS, () => storage.metadata.nodes.list())
   const refusals: Error[] = []
   const drives: LocalDrives = parts.add(
     'drives',
@@ -147,7 +153,11 @@ async function openDrives(
       logger,
       stateDir: config.stateDir,
       paths: config.dataDirs,
-      openFiles: openFilesBudget(config).driveFiles,
+      share: (paths) => driveShare({ ...config, dataDirs: [...paths] }),
+      async whyNoFurtherDrives() {
+        const others = (await registeredNodes()).filter((other) => other.nodeId !== nodeId)
+        return whyNoFurtherDrives(others, node.state.peers?.membership.members ?? [], FULL_VERSION)
+      },
       deploymentId: databases.deploymentId,
       nodeId,
       early: earlyDrives,

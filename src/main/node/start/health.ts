@@ -2,6 +2,7 @@
 import { AnvilError } from '../../../shared/errors.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { PLAIN_LAYOUT, usesKinds } from '../../../shared/s3/storage-classes.ts'
+import { unseenDrives } from '../../cluster/unseen-drives.ts'
 import { OwnChecks, type OwnFacts } from '../../health/checks/own.ts'
 import type { LiveFacts } from '../../health/facts.ts'
 import { Redundancy } from '../../health/group-risks.ts'
@@ -103,6 +104,7 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
           )
         : [],
     'global-database-away': global.state === 'away' && failure === '' ? [global.reason] : [],
+    'drives-unseen': unseenDrives(membership.self.drives.length, membership.members),
     'metadata-blocked': failure === '' ? [obstacle] : [],
   }
   return {

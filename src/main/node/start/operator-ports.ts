@@ -8,6 +8,7 @@ import { storedLogBytes } from '../../mirror/log/stored-bytes.ts'
 import { openGrpc, openMetrics } from '../addresses.ts'
 import { statusOfAll, type DatabaseWork } from '../background-work.ts'
 import { clusterStatusSource } from '../cluster-status.ts'
+import { DriveChanges } from '../drive-changes.ts'
 import { nodeMetrics } from '../metrics.ts'
 import { codeText, nodeHealth } from '../node-health.ts'
 import { RegionTraffic } from '../region-traffic.ts'
@@ -31,6 +32,12 @@ export type NodeParts = NodeProcess &
   NodeCondition &
   NodeGateways &
   NodeBackground
+
+interface DriveChange {
+  path: string
+  /** Who runs the command. */
+  by: string
+}
 
 export interface OperatorPorts {
   traffic: RegionTraffic
@@ -167,6 +174,7 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
     const done = await Promise.allSettled([...further.work.values()].map(async (part) => work(part)))
     for (const one of done) if (one.status === 'rejected') throw one.reason
   }
+  const driveChanges = new DriveChanges({ ...node, isServing: () => node.state.isServing && !node.state.draining })
   return {
     'GET /status': async () => ({
       ...(await nodeHealth(health, region, () => drives.all)),
@@ -188,6 +196,9 @@ function adminRoutes(node: NodeParts, status: OperatorPorts['status'], inviter: 
     'POST /directory-changed': async () =>
       void (await Promise.all([storage.directory.refresh(), node.classes.refresh()])),
     'POST /metadata/export': () => mirror.storeBackup(),
+    'POST /drives/add': (_: unknown, request: unknown) => driveChanges.add((request as DriveChange).path),
+    'POST /drives/remove': (_: unknown, request: unknown) =>
+      driveChanges.remove((request as DriveChange).path, (request as DriveChange).by),
     'POST /scrub': () => all((part) => part.scrubNow()),
     'POST /run-now': () => all((part) => part.runNow()),
     'POST /removal/confirm': () => all((part) => part.confirmRemoval()),

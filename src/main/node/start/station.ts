@@ -7,7 +7,7 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import type { DeploymentId } from '../../../shared/ids.ts'
 import { usesKinds } from '../../../shared/s3/storage-classes.ts'
 import { EarlyDrives } from '../../cluster/drives/early-drives.ts'
-import { openFilesBudget } from '../../config/open-files.ts'
+import { driveShare } from '../../config/drive-share.ts'
 import type { HostDrive } from '../../mirror/drives.ts'
 import type { MirrorParts } from '../../mirror/host.ts'
 import { answerKnownNodes, mirrorParts } from '../../mirror/parts.ts'
@@ -44,7 +44,7 @@ export async function openStation(node: NodeProcess, waiting: () => void): Promi
     logger,
     stateDir,
     paths,
-    openFiles: openFilesBudget(config).driveFiles,
+    share: () => driveShare(config),
   })
   const drives = (): HostDrive[] =>
     state.drives?.all.map((drive) => (drive.state === 'offline' ? earlyDrives.at(drive.path) : drive)) ??

@@ -16,7 +16,6 @@ import { openDrives } from '../../../admin/host-drives.ts'
 import { KnownCluster } from '../../../cluster/known-cluster.ts'
 import type { Config } from '../../../config/contract.ts'
 import { NoDeploymentError } from '../../../config/load-node-config.ts'
-import { openFilesBudget } from '../../../config/open-files.ts'
 import { answerKnownNodes, mirrorParts } from '../../../mirror/parts.ts'
 import {
   requireMirrored,
@@ -89,10 +88,7 @@ async function restoreHere(request: RestoreRequest, key: string | undefined): Pr
     if (config.globalDatabaseUrl !== null) requireMirrored(new KnownCluster(config.stateDir))
     const native = loadNative()
     native.init({ memoryLimitBytes: config.memoryLimitBytes, logFilter: 'error', runtimeThreads: 2 })
-    const drives =
-      config.dataDirs.length === 0
-        ? []
-        : await openDrives(native, config.dataDirs, openFilesBudget(config).driveFiles, warn)
+    const drives = config.dataDirs.length === 0 ? [] : await openDrives(native, config, warn)
     const workers = startWorkerPool(native, 1, createLogger('error'))
     try {
       await requireSecrets(native, config, drives, key)
