@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { DriveId } from '../../shared/ids.ts'
+import { testNative } from '../../../test/support/native.ts'
+import { randomId, type DriveId } from '../../shared/ids.ts'
+import { writePrivateFile } from './private-file.ts'
 import { recoveryKey, restoreRecoveryKit, storeRecoveryKit } from './recovery-kit.ts'
 
 test('the recovery key brings the files back from any drive, also when the copy on another one is damaged', async (t) => {
@@ -27,4 +30,19 @@ test('the recovery key brings the files back from any drive, also when the copy 
   const { key } = recoveryKey(old)
   assert.equal(restoreRecoveryKit(native, fresh, drives, ` ${key.toLowerCase().replaceAll('-', ' ')}`), true)
   assert.equal(readFileSync(join(fresh, 'secrets.json'), 'utf8'), 'the secrets')
+})
+
+test('the kit of a node with 128 drives fits on a drive', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'anvil-kit-'))
+  const [old, fresh, path] = ['old', 'fresh', 'drive'].map((name) => join(folder, name)) as [string, string, string]
+  const [native, deploymentId, driveId] = [testNative(), randomId(), randomId<DriveId>()]
+  await native.createDrive(path, deploymentId, driveId)
+  await native.openDrive({ path, deploymentId, driveId, reserveBytes: 0 })
+  t.after(() => native.closeDrive(driveId).then(() => rmSync(folder, { recursive: true })))
+  const drives = Array.from({ length: 128 }, () => ({ path: `/mnt/${randomUUID()}/anvil`, driveId: randomId() }))
+  const text = JSON.stringify({ formatVersion: 1, drives }, null, 2)
+  writePrivateFile(join(old, 'drives.json'), text)
+  await storeRecoveryKit(native, old, [driveId])
+  assert.equal(restoreRecoveryKit(native, fresh, [driveId], recoveryKey(old).key), true)
+  assert.equal(readFileSync(join(fresh, 'drives.json'), 'utf8'), text)
 })

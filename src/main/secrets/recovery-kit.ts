@@ -5,6 +5,7 @@
  */
 import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import { gunzipSync, gzipSync } from 'node:zlib'
 import type { DriveId } from '../../shared/ids.ts'
 import type { Native } from '../../shared/native.ts'
 import { createPrivateFile, readPrivateFile, writePrivateFile } from './private-file.ts'
@@ -23,6 +24,13 @@ const MARK = 'recovery-kit'
 const CIPHER = 'aes-256-gcm'
 const NONCE_BYTES = 12
 const TAG_BYTES = 16
+/**
+ * A mark holds 16 KiB of base64. A kit that is too long for that, as with many drives, is compressed. The others are not,
+ * so that earlier versions can read them.
+ */
+const MAX_PLAIN_BYTES = 12 * 1024 - NONCE_BYTES - TAG_BYTES
+/** The first byte of gzip. JSON does not begin with it. */
+const GZIP = 0x1f
 /** The characters of a recovery key. 0, 1, I and O are left out, because people confuse them. */
 const ALPHABET = '23456789ABCDEFGHJKLMNPQRSTUVWXYZ'
 /** The number of characters in a recovery key. Each carries 5 bits. */
@@ -86,7 +94,8 @@ const cipherKey = (key: string): Buffer =>
 function seal(text: string, key: string): string {
   const nonce = randomBytes(NONCE_BYTES)
   const cipher = createCipheriv(CIPHER, cipherKey(key), nonce)
-  const sealed = Buffer.concat([cipher.update(text), cipher.final()])
+  const plain = Buffer.byteLength(text) > MAX_PLAIN_BYTES ? gzipSync(text) : Buffer.from(text)
+  const sealed = Buffer.concat([cipher.update(plain), cipher.final()])
   return Buffer.concat([nonce, cipher.getAuthTag(), sealed]).toString('base64')
 }
 
@@ -98,7 +107,8 @@ function open(mark: string, key: string): string | null {
       authTagLength: TAG_BYTES,
     })
     decipher.setAuthTag(bytes.subarray(NONCE_BYTES, NONCE_BYTES + TAG_BYTES))
-    return Buffer.concat([decipher.update(bytes.subarray(NONCE_BYTES + TAG_BYTES)), decipher.final()]).toString()
+    const plain = Buffer.concat([decipher.update(bytes.subarray(NONCE_BYTES + TAG_BYTES)), decipher.final()])
+    return (plain[0] === GZIP ? gunzipSync(plain) : plain).toString()
   } catch {
     return null
   }
