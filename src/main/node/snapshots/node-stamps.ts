@@ -20,8 +20,10 @@ const TICK_MS = 1000
 const IDLE_TICKS = 60
 /** While a restore is not confirmed, the node looks this often for a confirmation on another host. */
 const UNCONFIRMED_TICKS = 5
-/** The embedded Postgres counts as changed after this much WAL. The stamps themselves write less. */
+/** The embedded Postgres counts as changed after this much WAL, without that of the stamps themselves. */
 const WAL_STEP_BYTES = 16 * 1024
+/** The stamp of one drive writes less WAL than this. What comes beyond it meanwhile is of other commits. */
+const MAX_STAMP_WAL_BYTES = 192
 /** How long a start waits for the drives, and a stop for the drives and the databases. */
 const WAIT_MS = 2000
 
@@ -37,6 +39,8 @@ export class NodeStamps {
   readonly #options: NodeStampOptions
   readonly #databases = new Map<DriveStampOptions['database'], Stamped>()
   #isRunning = false
+  /** The WAL that this node's stamps have written. With many drives, one round fills a step. */
+  #ownWalBytes = 0
 
   constructor(options: NodeStampOptions) {
     const { directory } = options.storage
@@ -58,7 +62,10 @@ export class NodeStamps {
     const added: Stamped = {
       stamps: new DriveStamps({ ...this.#options, database, table: metadata.stamps }),
       // The mirror stores WAL as shards, so with a mirror, each stamp changes the number of shards.
-      activity: () => Math.floor(walPosition() / WAL_STEP_BYTES) || native.driveStats().map(({ shards }) => shards),
+      activity: () =>
+        walPosition() === 0
+          ? native.driveStats().map(({ shards }) => shards)
+          : Math.floor((walPosition() - this.#ownWalBytes) / WAL_STEP_BYTES),
       isAway: () => metadata.health().state === 'away',
     }
     this.#databases.set(database, added)
@@ -106,8 +113,11 @@ export class NodeStamps {
   }
 
   async #tryAdvance(stamps: DriveStamps): Promise<boolean> {
+    const { walPosition, drives } = this.#options
     try {
+      const before = walPosition()
       await stamps.advance()
+      this.#ownWalBytes += Math.min(Math.max(0, walPosition() - before), MAX_STAMP_WAL_BYTES * drives().length)
       return true
     } catch (error) {
       const level = AnvilError.is(error, 'MetadataUnavailable') || !this.#isRunning ? 'debug' : 'warn'
