@@ -111,8 +111,8 @@ pub const SHORT_OF_SPACE_PERCENT: u64 = 20;
 /// between batches counts towards it.
 pub const MIN_COMPACT_DEAD_PERCENT: u64 = 5;
 
-/// A thread that reads, writes streamed shards, compacts or scrubs ends after this long without work. Starting one takes
-/// well under a millisecond.
+/// A thread that reads shards or writes streamed ones ends after this long without work. Starting one takes well
+/// under a millisecond.
 pub const THREAD_IDLE: Duration = Duration::from_secs(2);
 
 /// Most threads per drive that read from the page cache.

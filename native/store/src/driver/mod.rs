@@ -8,13 +8,14 @@ mod pool;
 mod queue;
 mod requests;
 mod shard_writer;
+mod threads;
 mod writer;
 
 use std::future::Future;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::thread::{Builder, JoinHandle};
+use std::thread::JoinHandle;
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -24,13 +25,13 @@ use tokio::sync::{Semaphore, oneshot};
 use crate::core::{Cached, Core, CoreOptions, Op};
 use crate::disk::{Calls, Watched};
 use crate::folder::{self, Lock};
-use crate::limits::{DIRECT_BYTES, MAX_DELETE_KEYS, QUEUE_BYTES, QUEUE_OPS, WRITE_DEPTH};
-use crate::scheduling;
+use crate::limits::{DIRECT_BYTES, MAX_DELETE_KEYS, QUEUE_BYTES, QUEUE_OPS};
 use crate::types::{
     Block, CompactStep, DriveState, OpenOptions, OpenReport, Probe, Result, ScrubStep, ShardKey,
     ShardRecord, ShardState, Stats,
 };
-use pool::{Pool, Threads};
+use pool::Pool;
+use threads::{Threads, named};
 
 pub use shard_writer::ShardWriter;
 
@@ -391,35 +392,14 @@ impl DriveStore {
 impl Shared {
     fn new(core: Core, lock: Lock, options: &OpenOptions) -> Self {
         let core = Arc::new(core);
-        let pool = |most, builder, prepare| {
-            Pool::new(
-                &core,
-                Threads {
-                    most,
-                    builder,
-                    prepare,
-                },
-            )
-        };
+        let pool = |threads| Pool::new(&core, threads);
         let calls = options.calls.clone();
         Self {
             log: queue::Queue::default(),
-            writes: pool(
-                WRITE_DEPTH,
-                || named("anvil-write"),
-                scheduling::run_at_once,
-            ),
-            io: pool(
-                options.io_threads,
-                || named("anvil-io"),
-                scheduling::run_in_turn,
-            ),
-            cold: pool(
-                options.read_depth,
-                || named("anvil-read"),
-                scheduling::run_at_once,
-            ),
-            background: pool(1, || named("anvil-idle"), scheduling::read_last),
+            writes: pool(Threads::writing()),
+            io: pool(Threads::reading_cached(options.io_threads)),
+            cold: pool(Threads::reading(options.read_depth)),
+            background: pool(Threads::background()),
             ops: Arc::new(Semaphore::new(QUEUE_OPS)),
             bytes: Arc::new(Semaphore::new(QUEUE_BYTES / PERMIT_BYTES)),
             lock: Mutex::new(Some(lock)),
@@ -432,10 +412,6 @@ impl Shared {
     fn pools(&self) -> [&Pool; 4] {
         [&self.writes, &self.io, &self.cold, &self.background]
     }
-}
-
-fn named(name: &str) -> Builder {
-    Builder::new().name(name.to_owned())
 }
 
 impl Handle {

@@ -3,26 +3,18 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::thread::{self, Builder, JoinHandle};
+use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
 use parking_lot::{Condvar, Mutex};
 
 use super::job::Job;
+use super::threads::Threads;
 use crate::core::Core;
-use crate::limits::THREAD_IDLE;
 use crate::types::{Result, StoreError};
 
 /// The queue has no limit of its own: its length is limited by semaphore permits that the jobs hold.
 pub struct Pool(Arc<Inner>);
-
-/// What the threads of a pool are like.
-pub struct Threads {
-    pub most: usize,
-    pub builder: fn() -> Builder,
-    /// Runs first on each new thread, and sets its priority.
-    pub prepare: fn(),
-}
 
 struct Inner {
     core: Arc<Core>,
@@ -152,7 +144,7 @@ impl Inner {
         let mut state = self.state.lock();
         let mut deadline = None;
         while state.jobs.is_empty() && !state.closed {
-            let deadline = *deadline.get_or_insert_with(|| Instant::now() + THREAD_IDLE);
+            let deadline = *deadline.get_or_insert_with(|| Instant::now() + self.threads.idle);
             state.idle.push(woken.clone());
             if woken.wait_until(&mut state, deadline).timed_out() {
                 state.idle.retain(|idle| !Arc::ptr_eq(idle, woken));

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::DriveStore;
 use super::job::Job;
-use super::pool::{Pool, Threads};
+use super::pool::Pool;
+use super::threads::Threads;
 use crate::disk::Calls;
 use crate::limits::{MIN_SEGMENT_BYTES, PAGE_BYTES, READ_DEPTH};
 use crate::support::{DEPLOYMENT, DRIVE, block, key, options, put_all, until};
@@ -367,10 +368,9 @@ async fn threads_start_with_the_work_and_a_hung_drive_blocks_only_its_own() {
 async fn jobs_run_although_the_host_refuses_their_thread() {
     let (_folder, store, _) = new_drive(Duration::from_secs(60));
     let threads = Threads {
-        most: 4,
         // No host has the memory for this stack.
         builder: || std::thread::Builder::new().stack_size(1 << 60),
-        prepare: || {},
+        ..Threads::writing()
     };
     let pool = Pool::new(&store.0.shared.core, threads);
     let push = || {
