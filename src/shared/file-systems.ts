@@ -43,12 +43,19 @@ export function spaceOf(
   return { total, used: total - counted.reduce((sum, { freeBytes }) => sum + freeBytes, 0) }
 }
 
+const NAMED_DRIVES = 16
+
+const pathsOf = (drives: readonly { path: string }[]): string =>
+  drives
+    .slice(0, NAMED_DRIVES)
+    .map(({ path }) => path)
+    .join(', ') + (drives.length > NAMED_DRIVES ? ` and ${drives.length - NAMED_DRIVES} more` : '')
+
 /** Returns a warning for each file system that holds more than one drive of a host. */
 export const fileSystemWarnings = (drives: readonly (OnFileSystem & { path: string })[]): string[] =>
   byFileSystem(drives)
     .filter(({ length }) => length > 1)
     .map(
       (sharing) =>
-        `drives ${sharing.map(({ path }) => path).join(', ')} are on one file system: ` +
-        'they fail together, and their space counts once',
+        `drives ${pathsOf(sharing)} are on one file system: ` + 'they fail together, and their space counts once',
     )

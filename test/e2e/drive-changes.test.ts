@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { askNode } from '../../src/main/cli/node-status.ts'
+import { addedDrives } from '../../src/main/config/added-drives.ts'
 import { randomId } from '../../src/shared/ids.ts'
 import { bytes } from '../support/bytes.ts'
 import { returns, stores } from '../support/host-limits.ts'
@@ -19,12 +21,9 @@ const body = bytes(300_000, 1)
 const online = async (): Promise<string[]> =>
   (await status(node)).drives.map(({ path, state }) => (state === 'online' ? path : `${path} is ${state}`))
 
-async function refuses(command: 'add' | 'remove', path: string, why: RegExp): Promise<void> {
-  const { code, stderr } = await node.anvil('admin', 'drive', command, path)
-  assert.equal(code, 1, stderr)
-  assert.match(stderr, /cannot be (added|removed): |no node runs/)
-  assert.match(stderr, why)
-}
+/** Asks the node as the command does. A process for each refusal would take seconds. */
+const refuses = (command: 'add' | 'remove', path: string, why: RegExp): Promise<void> =>
+  assert.rejects(askNode(node.stateDir, 'POST', `/drives/${command}`, undefined, { path, by: 'a test' }), why)
 
 test('an added drive takes shards at once, and the second one starts the metadata mirror', async () => {
   assert.equal((await status(node)).metadataCopies!.drives.length, 0)
@@ -44,7 +43,10 @@ test('a folder that cannot be a drive is refused, and nothing changes', async ()
   writeFileSync(at('photos/cat.jpg'), '')
   await testNative().createDrive(at('other'), randomId(), randomId())
   symlinkSync(second, at('link'))
-  await refuses('add', 'fourth', /relative path/)
+  await assert.rejects(
+    node.admin('drive', 'add', 'fourth'),
+    /ended with 1: .*fourth cannot be added: it is a relative path/,
+  )
   await refuses('add', at('photos'), /other files \(cat\.jpg\)/)
   await refuses('add', at('other'), /another deployment/)
   await refuses('add', at('other/inner'), /within the drive at \S+other/)
@@ -59,14 +61,24 @@ test('a folder that cannot be a drive is refused, and nothing changes', async ()
   assert.deepEqual(readdirSync(at('photos')), ['cat.jpg'])
 })
 
+test('a drained drive is removed for good', async () => {
+  await whileAwake([node], node.admin('drain', 'drive', third, '--force'))
+  assert.match(await node.admin('drive', 'remove', third), /given up: no data needs it[^]*no longer a drive/)
+  assert.deepEqual(await online(), [first, second])
+  assert.equal((await status(node)).driveStats.length, 2)
+  await refuses('add', third, /which was given up/)
+  assert.deepEqual(addedDrives(node.stateDir), [second])
+  await returns(node, 'dear', body)
+})
+
 test('a restore finds the added drives without the state folder, and the next start has them', async () => {
   const key = (await node.admin('recovery-kit')).trim()
   await node.stop()
-  await refuses('add', at('fourth'), /no node runs/)
+  await assert.rejects(node.admin('drive', 'add', third), /ended with 1: .*no node runs/)
   rmSync(node.stateDir, { recursive: true })
   assert.match(await node.admin('metadata', 'restore', '--key', key), /that was acknowledged is there/)
   await node.start()
-  assert.deepEqual(await online(), [first, second, third])
+  assert.deepEqual(await online(), [first, second])
   await returns(node, 'dear', body)
 })
 
@@ -78,17 +90,5 @@ test('a disk is replaced while the node runs', async () => {
   await node.admin('drive', 'replace', second)
   const { drives } = await untilStatus(node, 'there is a new drive', (now) => now.drives[1]!.state === 'online')
   assert.notEqual(drives[1]!.driveId, before)
-  await returns(node, 'dear', body)
-})
-
-test('a drained drive is removed for good', async () => {
-  await whileAwake([node], node.admin('drain', 'drive', third, '--force'))
-  assert.match(await node.admin('drive', 'remove', third), /given up: no data needs it[^]*no longer a drive/)
-  assert.deepEqual(await online(), [first, second])
-  assert.equal((await status(node)).driveStats.length, 2)
-  await refuses('add', third, /which was given up/)
-  await node.kill()
-  await node.start()
-  assert.deepEqual(await online(), [first, second])
   await returns(node, 'dear', body)
 })

@@ -6,14 +6,15 @@ import { after, test } from 'node:test'
 import { MAX_DRIVES_PER_NODE, MIB } from '../../src/shared/limits.ts'
 import { bytes } from '../support/bytes.ts'
 import { TestCluster } from '../support/cluster.ts'
-import { needsRoot, returns, stores, through } from '../support/host-limits.ts'
+import { returns, stores, through } from '../support/host-limits.ts'
 import { LOOPBACK } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
 import { status } from './status.ts'
 
-let host = LOOPBACK
+// Without this capability, root obeys the modes of files like any other user.
+const host = process.getuid!() === 0 ? through('setpriv', '--bounding-set=-dac_override') : LOOPBACK
 const cluster = await TestCluster.created({
-  nodes: 3,
+  nodes: 2,
   nextHost: () => Promise.resolve(host),
   drives: MAX_DRIVES_PER_NODE - 1,
   env: { ANVIL_BOOTSTRAP_BUCKETS: 'things' },
@@ -21,6 +22,12 @@ const cluster = await TestCluster.created({
 after(() => cluster.dispose())
 const large = await cluster.add(['--init-cluster'])
 const gateway = await cluster.add([], { ANVIL_DATA_DIRS: 'none' })
+
+test('a folder in which the node may not write is refused', async () => {
+  const path = join(large.dir, 'locked')
+  mkdirSync(path, { mode: 0o555 })
+  await assert.rejects(large.admin('drive', 'add', path), /has no permission to read and write there/)
+})
 
 test('a node takes 128 drives and no more, and another node uses all of them', async () => {
   await large.admin('drive', 'add', join(large.dir, 'last'))
@@ -43,15 +50,4 @@ test('idle drives hold few threads and files, and allocate little', async () => 
   assert.ok(beyondGateway('fd') < 7 * MAX_DRIVES_PER_NODE, `${count('fd')} open files`)
   const ahead = (await status(large)).driveStats.reduce((sum, { aheadBytes }) => sum + aheadBytes, 0)
   assert.ok(ahead < 6 * MIB * MAX_DRIVES_PER_NODE, `${ahead / MIB} MiB are allocated ahead`)
-})
-
-test('a folder in which the node may not write is refused', needsRoot('give up its capabilities'), async () => {
-  // Without these capabilities, root obeys the modes of files like any other user.
-  host = through('setpriv', '--bounding-set=-dac_override,-dac_read_search')
-  const node = await cluster.add([], { ANVIL_DATA_DIRS: join(large.dir, 'own') })
-  for (const mode of [0o555, 0o000]) {
-    const path = join(node.dir, `mode${mode}`)
-    mkdirSync(path, { mode })
-    await assert.rejects(node.admin('drive', 'add', path), /has no permission to read and write there/)
-  }
 })

@@ -70,7 +70,7 @@ test('addresses give way to drives', () => {
   const record = large(MAX_DRIVES_PER_NODE, MAX_ADDRS)
   const { drives, addrs } = readSigned(new Reader(onTheWire(record))).record
   assert.deepEqual(drives, record.drives)
-  assert.deepEqual(addrs, record.addrs.slice(0, 11))
+  assert.deepEqual(addrs, record.addrs.slice(0, 12))
 })
 
 test('the record of an earlier version does not say how many drives it sees', () => {

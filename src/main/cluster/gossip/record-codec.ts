@@ -23,7 +23,7 @@ const MAX_NAME_BYTES = 128
 const MAX_ADDR_BYTES = 512
 export const MAX_ADDRS = 16
 /** The unit of the sizes in the second list of drives. Up to 32 TiB then take three bytes. */
-const COARSE_BYTES = 16 * MIB
+export const COARSE_BYTES = 16 * MIB
 const MAX_DRIVE_BYTES = 256
 const MAX_SIGNATURE_BYTES = 128
 const LEAVING = 1
