@@ -54,6 +54,7 @@ function standIns(): [string | RegExp, string][] {
     ...['a', 'b', 'c', 'd', 'e'].map((letter, i): [string, string] => [`/mnt/${letter}`, node.drives[i]!]),
     // docs/operate/drives.md has six drives. The node has had one of them since its first start.
     ['/mnt/f', 'anvil-data/drive1'],
+    ['/mnt/g', path.join(node.dir, 'added')],
     ['http://127.0.0.1:9000', node.endpoint],
     ['http://127.0.0.1:9001', `http://127.0.0.1:${node.consolePort}`],
     ['127.0.0.1:50051', node.env['GRPC_BIND_ADDR']!],
