@@ -35,13 +35,13 @@ export function mirrorDrives(
 ): MirrorDrives {
   const stateDisk = statSync(stateDir).dev
   /**
-   * Remembers for each drive path whether it is on the same disk as the state folder. `stat` is called only once for
-   * each path, because it would block this thread if the disk hangs later.
+   * Remembers for each drive whether it is on the same disk as the state folder. `stat` is called only once for
+   * each drive, because it would block this thread if the disk hangs later.
    */
-  const disks = new Map<string, boolean>()
-  const isOnStateDisk = ({ path }: HostDrive): boolean => {
-    if (!disks.has(path)) disks.set(path, statSync(path, { throwIfNoEntry: false })?.dev === stateDisk)
-    return disks.get(path)!
+  const disks = new Map<DriveId | null, boolean>()
+  const isOnStateDisk = ({ path, driveId }: HostDrive): boolean => {
+    if (!disks.has(driveId)) disks.set(driveId, statSync(path, { throwIfNoEntry: false })?.dev === stateDisk)
+    return disks.get(driveId)!
   }
   const open = (): HostDrive[] => all().filter(({ state }) => state === 'online' || state === 'full')
   const isSlow = ({ kind }: HostDrive): boolean => prefersSsd() && kind !== 'ssd'
