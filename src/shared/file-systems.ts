@@ -56,6 +56,5 @@ export const fileSystemWarnings = (drives: readonly (OnFileSystem & { path: stri
   byFileSystem(drives)
     .filter(({ length }) => length > 1)
     .map(
-      (sharing) =>
-        `drives ${pathsOf(sharing)} are on one file system: ` + 'they fail together, and their space counts once',
+      (sharing) => `drives ${pathsOf(sharing)} are on one file system: they fail together, and their space counts once`,
     )

@@ -174,6 +174,8 @@ export const MAX_FULL_GROUPS = 400_000
 export const MAX_DRIVES_PER_NODE = 128
 /** Nodes of all versions see this many drives of another node (cluster/gossip/record-codec.ts). */
 export const DRIVES_SEEN_BY_ALL = 64
+/** Gossip gives the sizes of further drives in this unit. Up to 32 TiB then take three bytes. */
+export const DRIVE_SIZE_UNIT_BYTES = 16 * MIB
 
 /** The most rows in one batch of metadata writes, which Postgres commits together. */
 export const MAX_BATCH_ROWS = 4000

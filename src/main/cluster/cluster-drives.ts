@@ -5,11 +5,10 @@
  */
 import { EventEmitter } from 'node:events'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
-import { DRIVES_SEEN_BY_ALL } from '../../shared/limits.ts'
+import { DRIVE_SIZE_UNIT_BYTES, DRIVES_SEEN_BY_ALL } from '../../shared/limits.ts'
 import type { NativePlane, PlanePeerState } from '../../shared/native/plane.ts'
 import type { StorageClass } from '../../shared/s3/storage-classes.ts'
 import { reserveBytes, type LocalDrives } from './drives/local-drives.ts'
-import { COARSE_BYTES } from './gossip/record-codec.ts'
 import type { Member, MemberDrive, Membership } from './membership/contract.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { PlacementDrive } from '../placement/erasure-code.ts'
@@ -58,7 +57,7 @@ const SPACE_CHANGE_FRACTION = 0.01
  * the same result. So the node itself uses the rounded size, too.
  */
 const announcedSize = (totalBytes: number, drives: number): number =>
-  drives > DRIVES_SEEN_BY_ALL ? totalBytes - (totalBytes % COARSE_BYTES) : totalBytes
+  drives > DRIVES_SEEN_BY_ALL ? totalBytes - (totalBytes % DRIVE_SIZE_UNIT_BYTES) : totalBytes
 
 export const announcementOf = (drives: LocalDrives['all']): MemberDrive[] =>
   drives.flatMap(({ driveId, state, drained, totalBytes, freeBytes, kind }) =>

@@ -1,9 +1,7 @@
 /** Divides the open files and the memory for indexes among the drives of a node. */
 import { MIB } from '../../shared/limits.ts'
-import type { DriveOpen } from '../../shared/native/drives.ts'
+import type { DriveShare } from '../../shared/native/drives.ts'
 import { openFilesBudget } from './open-files.ts'
-
-export type DriveShare = Pick<DriveOpen, 'openFiles' | 'indexCacheBytes'>
 
 /** The caches of all indexes together. What does not fit into them is read through the kernel's page cache. */
 const INDEX_CACHES_BYTES = 192 * MIB

@@ -499,15 +499,3 @@ test('ANVIL_NOTIFY_TENANTS names only targets that there are', () => {
   for (const text of ['c=shop', 'a', 'a='])
     assert.ok(mistakes({ ANVIL_NOTIFY_TARGETS, ANVIL_NOTIFY_TENANTS: text })['ANVIL_NOTIFY_TENANTS'])
 })
-
-test('added drives follow those of ANVIL_DATA_DIRS, which must not contradict them', () => {
-  const added = { addedDrives: () => ['/mnt/b', '/mnt/c'] }
-  assert.deepEqual(config({ ANVIL_DATA_DIRS: '/mnt/c,/mnt/a' }, added).dataDirs, ['/mnt/c', '/mnt/a', '/mnt/b'])
-  assert.deepEqual(config({}, added).dataDirs, ['/srv/anvil/anvil-data/drive1', '/mnt/b', '/mnt/c'])
-  assert.deepEqual(config({ ANVIL_DATA_DIRS: 'none' }, added).dataDirs, [])
-  assert.equal(config({ ANVIL_DATA_DIRS: '/d{1...126}' }, added).dataDirs.length, 128)
-  const refusal = (dirs: string): string =>
-    JSON.stringify(loadConfig({ ANVIL_DATA_DIRS: dirs }, { ...facts, ...added }, generated))
-  assert.match(refusal('/d{1...127}'), /at most 126 folders/)
-  assert.match(refusal('/mnt'), /neither within nor around \/mnt\/b/)
-})

@@ -13,6 +13,9 @@ export interface DriveOpen {
   indexCacheBytes?: number
 }
 
+/** What one drive may use of the limits that all drives of a node share. */
+export type DriveShare = Pick<DriveOpen, 'openFiles' | 'indexCacheBytes'>
+
 export interface DriveInfo {
   driveId: string
   path: string

@@ -1,8 +1,8 @@
-/** `anvil admin drive add` and `drive remove`. The running node does the work (node/drive-changes.ts). */
+/** `anvil admin drive add` and `drive remove`. The running node does the work (node/drives/drive-changes.ts). */
 import type { Command } from 'commander'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
-import type { AddedDrive, RemovedDrive } from '../../node/drive-changes.ts'
+import type { AddedDrive, RemovedDrive } from '../../node/drives/drive-changes.ts'
 import { askNode, NoNodeError } from '../node-status.ts'
 import { operatorName } from '../operator.ts'
 import { printLine, printNotice } from '../output.ts'

@@ -6,7 +6,12 @@
  * skip. Its sizes are rounded down, so that all drives of a node fit.
  */
 import { createHash } from 'node:crypto'
-import { DRIVES_SEEN_BY_ALL, MAX_DRIVES_PER_NODE, MAX_GOSSIP_RECORD_BYTES, MIB } from '../../../shared/limits.ts'
+import {
+  DRIVE_SIZE_UNIT_BYTES,
+  DRIVES_SEEN_BY_ALL,
+  MAX_DRIVES_PER_NODE,
+  MAX_GOSSIP_RECORD_BYTES,
+} from '../../../shared/limits.ts'
 import type { DriveId, NodeId } from '../../../shared/ids.ts'
 import { DRIVE_KINDS } from '../../../shared/s3/storage-classes.ts'
 import type { MemberDrive, MemberRecord } from '../membership/contract.ts'
@@ -22,8 +27,6 @@ export const MAX_INCARNATION = 2 ** 48
 const MAX_NAME_BYTES = 128
 const MAX_ADDR_BYTES = 512
 export const MAX_ADDRS = 16
-/** The unit of the sizes in the second list of drives. Up to 32 TiB then take three bytes. */
-export const COARSE_BYTES = 16 * MIB
 const MAX_DRIVE_BYTES = 256
 const MAX_SIGNATURE_BYTES = 128
 const LEAVING = 1
@@ -97,7 +100,7 @@ function encodeRecord(record: MemberRecord, leaving: boolean, listed: number): U
   out.text(record.grpcAddr).text(record.version).number(record.startedMs)
   writeDrives(out, record.drives.slice(0, listed), 1)
   out.number(record.maxDrives ?? 0)
-  writeDrives(out, record.drives.slice(listed), COARSE_BYTES)
+  writeDrives(out, record.drives.slice(listed), DRIVE_SIZE_UNIT_BYTES)
   return out.end()
 }
 
@@ -145,7 +148,7 @@ function decodeRecord(body: Uint8Array): { record: MemberRecord; leaving: boolea
   if (input.left === 0) return { record, leaving }
   const maxDrives = input.number()
   if (maxDrives > 0) record.maxDrives = maxDrives
-  drives.push(...readDrives(input, MAX_DRIVES_PER_NODE, COARSE_BYTES))
+  drives.push(...readDrives(input, MAX_DRIVES_PER_NODE, DRIVE_SIZE_UNIT_BYTES))
   return { record, leaving }
 }
 
