@@ -61,6 +61,17 @@ test('a folder that cannot be a drive is refused, and nothing changes', async ()
   assert.deepEqual(readdirSync(at('photos')), ['cat.jpg'])
 })
 
+test('a restore finds the added drives without the state folder, and the next start has them', async () => {
+  const key = (await node.admin('recovery-kit')).trim()
+  await node.stop()
+  await assert.rejects(node.admin('drive', 'add', at('fourth')), /ended with 1: .*no node runs/)
+  rmSync(node.stateDir, { recursive: true })
+  assert.match(await node.admin('metadata', 'restore', '--key', key), /that was acknowledged is there/)
+  await node.start()
+  assert.deepEqual(await online(), [first, second, third])
+  await returns(node, 'dear', body)
+})
+
 test('a drained drive is removed for good', async () => {
   await whileAwake([node], node.admin('drain', 'drive', third, '--force'))
   assert.match(await node.admin('drive', 'remove', third), /given up: no data needs it[^]*no longer a drive/)
@@ -68,17 +79,6 @@ test('a drained drive is removed for good', async () => {
   assert.equal((await status(node)).driveStats.length, 2)
   await refuses('add', third, /which was given up/)
   assert.deepEqual(addedDrives(node.stateDir), [second])
-  await returns(node, 'dear', body)
-})
-
-test('a restore finds the added drives without the state folder, and the next start has them', async () => {
-  const key = (await node.admin('recovery-kit')).trim()
-  await node.stop()
-  await assert.rejects(node.admin('drive', 'add', third), /ended with 1: .*no node runs/)
-  rmSync(node.stateDir, { recursive: true })
-  assert.match(await node.admin('metadata', 'restore', '--key', key), /that was acknowledged is there/)
-  await node.start()
-  assert.deepEqual(await online(), [first, second])
   await returns(node, 'dear', body)
 })
 
