@@ -415,3 +415,16 @@ test('no command overwrites or deletes what it has just written, or its own sour
   assert.equal((await ends(0, `cat anvil://${Bucket}/up/x`)).stdout, 'up/in/x')
   assert.equal((await ends(0, `cat anvil://${Bucket}/up/in/in/x`)).stdout, 'up/in/in/x')
 })
+
+test('quotes or a comment in the credentials file are named, and so is a copy without a bucket', async () => {
+  const { accessKeyId, secretAccessKey } = node.credentials
+  const keys = `aws_access_key_id = "${accessKeyId}"\naws_secret_access_key = ${secretAccessKey} # from Ann`
+  write('slipped', `[work]\nendpoint_url = ${node.endpoint}\n${keys}\n`)
+  const { code, stderr } = await anvil('ls --profile work', {
+    env: { ...env, AWS_SHARED_CREDENTIALS_FILE: at('slipped') },
+  })
+  assert.notEqual(code, 0)
+  assert.match(stderr, /aws_access_key_id of the profile work has quotes.*\n.*aws_secret_access_key .* has a comment/)
+  assert.ok(!stderr.includes(secretAccessKey))
+  assert.match((await ends(2, 'cp slipped photos/')).stderr, /both sides are local/)
+})

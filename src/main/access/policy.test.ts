@@ -267,6 +267,7 @@ test('what cannot be meant is refused with its reason', () => {
     )
   const one = (change: Json) => ({ Version: '2012-10-17', Statement: { ...read, Principal: '*', ...change } })
   refused('{', /valid JSON/)
+  refused('{\n"Statement": [],\n}', /line 3, column 1: remove the comma/)
   refused('[]', /must be an object/)
   refused({ Version: '2012-10-17' }, /required field Statement/)
   refused({ ...one({}), Version: '2020-01-01' }, /valid version/)

@@ -2,6 +2,7 @@
  * Parses and evaluates policies in AWS's policy language. A policy is compiled once, so that checking a request takes
  * only a few comparisons. https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_policies_grammar.html
  */
+import { placeOfJsonError } from '../../shared/json/error-place.ts'
 import { INCLUDED_IN, WITHOUT_VERSION } from './actions.ts'
 import { BudgetExceeded } from './budget.ts'
 import { isConditionKey } from './condition-keys.ts'
@@ -131,7 +132,7 @@ export function parsePolicy(document: string, kind: PolicyKind): Policy {
     return compilePolicy(JSON.parse(document), kind)
   } catch (error) {
     if (error instanceof SyntaxError)
-      throw new PolicyError("Policies must be valid JSON and the first byte must be '{'")
+      throw new PolicyError(`Policies must be valid JSON and the first byte must be '{'${placeOfJsonError(document)}`)
     throw error
   }
 }

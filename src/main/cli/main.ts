@@ -2,7 +2,7 @@
 import { CommanderError } from 'commander'
 import { addSpellings, ownWords } from './habits.ts'
 import { outliveReaders } from './output.ts'
-import { allCommands, anvilCommand } from './program.ts'
+import { allCommands, anvilCommand, groupCommands } from './program.ts'
 import { unknownCommandIn, unknownCommandText } from './unknown-command.ts'
 
 const program = anvilCommand()
@@ -19,6 +19,7 @@ else program.command('cluster').description('the cluster of a region, as one of 
 if (line.includes('--help') || line.includes('-h') || words.includes('help'))
   (await import('./examples.ts')).addExamples(program)
 
+groupCommands(program)
 addSpellings(program)
 outliveReaders()
 

@@ -22,6 +22,7 @@ export function anvilCommand(): Command {
     .addHelpText('after', '\n`anvil status` is short for `anvil admin status`.')
     .addHelpText('after', '\nSettings are environment variables: docs/reference/settings.md lists them.')
     .showHelpAfterError('(see anvil --help)')
+    .commandsGroup('Set up:')
     .helpCommand(true)
     .exitOverride()
     .action(async (options: { initCluster?: boolean; join?: string }) =>
@@ -31,6 +32,22 @@ export function anvilCommand(): Command {
   addModelCommands(program)
   addBenchCommands(program)
   return program
+}
+
+/** The headings of `anvil --help`. A command that is not named here is for buckets and objects. */
+const HELP_GROUPS: Record<string, string[]> = {
+  'Copy files:': ['cp', 'mv', 'sync', 'copy', 'mirror'],
+  'Models and tokens:': ['models', 'token'],
+  'Operate:': ['admin', 'cluster', 'bench', 'tune'],
+  'Set up:': ['login', 'completion'],
+}
+
+/** Call it when all subcommands are added. */
+export function groupCommands(program: Command): void {
+  for (const command of program.commands) {
+    const heading = Object.keys(HELP_GROUPS).find((one) => HELP_GROUPS[one]!.includes(command.name()))
+    command.helpGroup(heading ?? 'Buckets and objects:')
+  }
 }
 
 /**

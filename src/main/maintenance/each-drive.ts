@@ -1,4 +1,5 @@
 /** Runs a function for each drive. A failure on one drive does not stop the work on the others. */
+import { forEachOf } from '../../shared/concurrency/for-each.ts'
 import type { DriveId } from '../../shared/ids.ts'
 
 const DRIVES_PER_TURN = 6
@@ -19,17 +20,13 @@ export async function eachDrive(
   atOnce = 1,
 ): Promise<void> {
   const errors: unknown[] = []
-  const waiting = drives.values()
-  const takeTurns = async (): Promise<void> => {
-    for (const driveId of waiting) {
-      try {
-        await work(driveId)
-      } catch (error) {
-        errors.push(error)
-      }
+  await forEachOf(drives, atOnce, async (driveId) => {
+    try {
+      await work(driveId)
+    } catch (error) {
+      errors.push(error)
     }
-  }
-  await Promise.all(Array.from({ length: atOnce }, takeTurns))
+  })
   if (errors.length === 1) throw errors[0]
   if (errors.length > 1)
     throw new AggregateError(

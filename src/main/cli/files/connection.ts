@@ -7,9 +7,10 @@ import { resolve } from 'node:path'
 import { readCaFile } from '../../../shared/tls/pem-files.ts'
 import { readSecretFile, secretFromFile, textOf } from '../../config/secret-file.ts'
 import { firstAppFile } from '../../directory/first-app-file.ts'
+import { printNotice } from '../output.ts'
 import { runningNode } from '../running-node.ts'
 import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
-import { savedSettings, saveSettings } from './profiles.ts'
+import { credentialsFile, savedSettings, saveSettings } from './profiles.ts'
 import type { Connection } from '../../s3/client.ts'
 
 export interface ConnectionOptions {
@@ -103,7 +104,19 @@ function savedConnection(profile: string | undefined, given?: string): Connectio
     region = DEFAULT_REGION,
   } = values
   const endpoint = given ?? values['endpoint_url']
-  return endpoint && accessKey && secretKey ? { endpoint, region, accessKey, secretKey, sessionToken } : null
+  if (!endpoint || !accessKey || !secretKey) return null
+  for (const name of ['aws_access_key_id', 'aws_secret_access_key', 'aws_session_token', 'endpoint_url', 'region']) {
+    const mistake = mistakeIn(values[name] ?? '')
+    // It is only a notice, because a secret may have such signs.
+    if (mistake !== null) printNotice(`anvil: in ${credentialsFile()}, ${name} of the profile ${profile} ${mistake}`)
+  }
+  return { endpoint, region, accessKey, secretKey, sessionToken }
+}
+
+/** Like the AWS CLI, the commands take quotes and a comment after a value for a part of it. */
+function mistakeIn(value: string): string | null {
+  if (/\s[#;]/.test(value)) return 'has a comment, which counts as a part of the value. Put it on a line of its own'
+  return /^(["']).*\1$/.test(value) ? 'has quotes, which count as a part of the value. Remove them' : null
 }
 
 export function saveConnection(profile: string, connection: Connection): void {

@@ -1,6 +1,7 @@
 /** anvil cp, mv, sync, copy and mirror: finds out which files and objects go where, and moves them. */
 import { createReadStream, fstatSync, statSync, unlinkSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { CHANGED_SOURCE } from '../../../shared/s3/move.ts'
 import { endWithReader, printJson, printLine, printNotice } from '../output.ts'
@@ -17,7 +18,7 @@ import { EXIT_NOT_FOUND, EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
 import { folderPrefix, noObjectsIn, parsePlace, placeText, shown, type Place, type RemotePlace } from './place.ts'
 import { RemoteSource } from './remote-source.ts'
 import { inSession, withBar, type Session } from './session.ts'
-import { forEachOf, Slots } from './slots.ts'
+import { Slots } from './slots.ts'
 import { surplusFiles, surplusKeys } from './surplus.ts'
 import { isFileName, isStandardOutput, realPathOf, targetAt, within, writeInto } from './target.ts'
 import { uploadFile, uploadStream, type Transfer } from './upload.ts'
@@ -62,7 +63,10 @@ export function copy(mode: Mode, places: string[], options: CopyOptions): Promis
     const sources = places.slice(0, -1).map(parsePlace)
     if (sources.length === 0) throw new FileCommandError('name what to copy, and where to', EXIT_WRONG_USE)
     if (sources.some(({ kind }) => kind === 'local') && to.kind === 'local')
-      throw new FileCommandError('one side must be anvil://BUCKET/KEY: `cp` copies between local files', EXIT_WRONG_USE)
+      throw new FileCommandError(
+        'both sides are local, but one side must be anvil://BUCKET/KEY, such as anvil://photos/',
+        EXIT_WRONG_USE,
+      )
     const standard = sources.some(({ kind }) => kind === 'standard') || to.kind === 'standard'
     if (standard && (sources.length > 1 || mode !== 'cp' || options.recursive === true))
       throw new FileCommandError('- stands alone, and only for cp', EXIT_WRONG_USE)

@@ -8,6 +8,7 @@ import { open, type FileHandle } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Readable } from 'node:stream'
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { contentTypeOf } from '../../../shared/s3/content-types.ts'
 import { MAX_PARTS, MIB } from '../../../shared/limits.ts'
 import { readPrivateFile, writePrivateFile } from '../../secrets/private-file.ts'
@@ -18,7 +19,7 @@ import { FileCommandError, notS3, unconfirmed } from './outcome.ts'
 import type { RemotePlace } from './place.ts'
 import { S3Failure, type S3Client } from '../../s3/client.ts'
 import { RemoteUpload, type SentPart } from '../../s3/remote-upload.ts'
-import { forEachOf, type Slots } from './slots.ts'
+import type { Slots } from './slots.ts'
 
 export const PIECE_BYTES = 8 * MIB
 /**

@@ -1,4 +1,5 @@
 /** `anvil models pull` and `push`: store the files of a commit, then its manifest, then its ref. */
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { fileKey, hashOf, isPath, isSha1, manifestBytes, manifestKey } from '../../features/models/layout.ts'
 import { parseManifest, type RepoFile, repoPrefix, type StoredFile } from '../../features/models/layout.ts'
@@ -9,7 +10,6 @@ import { copyObject } from '../files/objects.ts'
 import { EXIT_NOT_FOUND, EXIT_WRONG_USE, FileCommandError } from '../files/outcome.ts'
 import { placeText, shown } from '../files/place.ts'
 import { inSession, withBar } from '../files/session.ts'
-import { forEachOf } from '../files/slots.ts'
 import type { ModelOptions } from './commands.ts'
 import { hubSource } from './hub-source.ts'
 import { folderSource } from './source.ts'

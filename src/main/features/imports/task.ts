@@ -4,6 +4,7 @@
  * each node its own share of the keys. The progress is saved in the database, so an import continues after a restart.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BucketId } from '../../../shared/ids.ts'
@@ -260,28 +261,27 @@ class BucketImport {
     let copied = 0
     let failedInARow = 0
     let last = this.#after
-    const worker = async (): Promise<void> => {
-      for (
-        let next = wanted.shift();
-        next !== undefined && !signal.aborted && failedInARow < MANY_FAILURES;
-        next = wanted.shift()
-      ) {
-        last = next.key
-        try {
-          await this.#pace.take(next.size)
-          count(progress, 'copied bytes', (await this.#options.importer.bring(bucket, next.key, next.etag)) ?? 0)
-          count(progress, 'copied objects')
-          copied++
-          failedInARow = 0
-        } catch (error) {
-          if (error instanceof RoundOver) return void wanted.unshift(next)
-          failedInARow++
-          await this.#noteFailure(bucket, next, error)
+    let isOver = false
+    const copy = async (next: PendingKey): Promise<void> => {
+      last = next.key
+      try {
+        await this.#pace.take(next.size)
+        count(progress, 'copied bytes', (await this.#options.importer.bring(bucket, next.key, next.etag)) ?? 0)
+        count(progress, 'copied objects')
+        copied++
+        failedInARow = 0
+      } catch (error) {
+        if (error instanceof RoundOver) {
+          isOver = true
+          return void wanted.unshift(next)
         }
-        if (leads && state.phase === 'copying') await this.#measure(bucket, state)
+        failedInARow++
+        await this.#noteFailure(bucket, next, error)
       }
+      if (leads && state.phase === 'copying') await this.#measure(bucket, state)
     }
-    await Promise.all(Array.from({ length: COPIES_AT_ONCE }, worker))
+    const goesOn = (): boolean => !isOver && !signal.aborted && failedInARow < MANY_FAILURES
+    await forEachOf(takenFrom(wanted), COPIES_AT_ONCE, copy, goesOn)
     if (failedInARow >= MANY_FAILURES) {
       // Many copies in a row have failed. The old store may refuse only these objects, so let the next round continue
       // after them.
@@ -412,4 +412,9 @@ class BucketImport {
     })
     return true
   }
+}
+
+/** Yields the items, and removes each from the list. */
+function* takenFrom<T>(items: T[]): Generator<T> {
+  while (items.length > 0) yield items.shift()!
 }

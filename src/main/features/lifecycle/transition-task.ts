@@ -2,6 +2,7 @@
  * Moves objects and versions to the storage classes that the lifecycle rules of their bucket name. It is a task of its
  * own, because moving takes much longer than deleting, which must not wait for it.
  */
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import {
   daysAgoMs,
   dueClasses,
@@ -100,22 +101,18 @@ async function moveAll(options: TransitionOptions, work: PageWork, due: readonly
   const rows = await withoutUnreplicated(metadata, bucket, due)
   if (rows.length < due.length) count(progress, 'not replicated', due.length - rows.length)
   let isDone = true
-  const queue = rows.values()
-  const worker = async (): Promise<void> => {
-    for (const row of queue) {
-      if (signal.aborted || !isDone) return
-      try {
-        if (!(await move(options, work, row, under))) isDone = false
-      } catch (error) {
-        count(progress, 'failed')
-        logger.warn(
-          { err: error, bucket: bucket.name, key: row.key },
-          'an object could not be moved to another storage class, trying again in the next pass',
-        )
-      }
+  const moveOne = async (row: ExpiringObject): Promise<void> => {
+    try {
+      if (!(await move(options, work, row, under))) isDone = false
+    } catch (error) {
+      count(progress, 'failed')
+      logger.warn(
+        { err: error, bucket: bucket.name, key: row.key },
+        'an object could not be moved to another storage class, trying again in the next pass',
+      )
     }
   }
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker))
+  await forEachOf(rows, CONCURRENCY, moveOne, () => isDone && !signal.aborted)
   return isDone
 }
 

@@ -1,4 +1,5 @@
 /** Reads the fields of a JSON body. As in MinIO's clients, null and an empty text mean that a field is not set. */
+import { placeOfJsonError } from '../../../shared/json/error-place.ts'
 import { isObject } from '../../../shared/json/is-object.ts'
 import { decodeText } from '../../../shared/text-file.ts'
 import { S3Error } from '../../s3/errors.ts'
@@ -16,11 +17,13 @@ export class Fields {
   /** Accepts UTF-8, and UTF-16 as PowerShell saves it. A byte order mark is dropped. */
   static parse(body: Buffer): Fields {
     let value: unknown
+    let text = ''
     try {
-      value = JSON.parse(decodeText(body))
+      text = decodeText(body)
+      value = JSON.parse(text)
     } catch {
       // The parser's message is left out, because it quotes the body, which may have a secret.
-      throw invalid('The body is not valid JSON.')
+      throw invalid(`The body is not valid JSON${placeOfJsonError(text)}.`)
     }
     if (!isObject(value)) throw invalid('The body must be a JSON object.')
     return new Fields(value)

@@ -6,6 +6,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { BlobId, BucketId, PgId } from '../../../shared/ids.ts'
@@ -342,21 +343,18 @@ class BucketMove {
    */
   async #write(rows: readonly BlobRow[]): Promise<BlobRow[]> {
     const written: Written[] = []
-    const queue = [...rows]
-    const worker = async (): Promise<void> => {
-      for (let row = queue.shift(); row !== undefined; row = queue.shift()) {
-        const copy = await this.#reencode(row)
-        if (copy !== null) written.push(copy)
-      }
+    const write = async (row: BlobRow): Promise<void> => {
+      const copy = await this.#reencode(row)
+      if (copy !== null) written.push(copy)
     }
     try {
-      const ended = await Promise.allSettled(Array.from({ length: BLOBS_AT_ONCE }, worker))
+      const [ended] = await Promise.allSettled([forEachOf(rows, BLOBS_AT_ONCE, write)])
       // Commit the copies even if another blob has failed. Otherwise each attempt would leave them behind as orphans.
       const refused = await this.#target.metadata.bucketMoves.receiveBlobs(this.#bucketId, this.#moveId, written)
       if (refused === null) throw new Superseded()
       for (const pgId of new Set(written.filter(({ blobId }) => refused.includes(blobId)).map(({ pgId }) => pgId)))
         await this.#target.groups.retire(pgId)
-      for (const end of ended) if (end.status === 'rejected') throw end.reason
+      if (ended.status === 'rejected') throw ended.reason
       return rows.filter(({ blobId }) => refused.includes(blobId))
     } finally {
       for (const { release } of written) release()

@@ -14,6 +14,7 @@
  * drive goes out of use. repair.ts also cancels a move that delays the repair of a shard. Groups without blobs are not
  * moved, but deleted (empty-groups.ts).
  */
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatCount } from '../../../shared/amounts.ts'
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import { filterInSlices } from '../../../shared/time-slices.ts'
@@ -189,26 +190,22 @@ async function replaceDead(round: Round, closed: readonly PlacementGroup[], sign
   ).sort((a, b) => membersToSpare(a, first) - membersToSpare(b, first))
   let moved = false
   let left = 0
-  const queue = waiting.values()
-  const worker = async (): Promise<void> => {
-    for (const group of queue) {
-      if (signal.aborted) return
-      if (planMove(options, group, first) === null) {
-        if (remedyFor(group, first, options.noRoom?.(group.id)).kind === 'none') left++
-        continue
-      }
-      // Skip empty groups, and groups that have become another node's work since the round began.
-      if (!isMine(options.cluster, group.id) || (await emptied.has(group.id))) continue
-      // Plan the move again with the present state of the drives. Earlier groups may have taken hours, and a node that
-      // has come back meanwhile keeps its shards.
-      const move = planMove(options, group, await situations.now())
-      if (move === null) continue
-      const urgent = membersToSpare(group, first) <= 0
-      const why = `${formatCount(waiting.length, 'group of this node has', 'groups of this node have')} members on drives that are gone`
-      if (await tryMove(round, { ...move, urgent }, why, signal)) moved = true
+  const moveGroup = async (group: (typeof waiting)[number]): Promise<void> => {
+    if (planMove(options, group, first) === null) {
+      if (remedyFor(group, first, options.noRoom?.(group.id)).kind === 'none') left++
+      return
     }
+    // Skip empty groups, and groups that have become another node's work since the round began.
+    if (!isMine(options.cluster, group.id) || (await emptied.has(group.id))) return
+    // Plan the move again with the present state of the drives. Earlier groups may have taken hours, and a node that
+    // has come back meanwhile keeps its shards.
+    const move = planMove(options, group, await situations.now())
+    if (move === null) return
+    const urgent = membersToSpare(group, first) <= 0
+    const why = `${formatCount(waiting.length, 'group of this node has', 'groups of this node have')} members on drives that are gone`
+    if (await tryMove(round, { ...move, urgent }, why, signal)) moved = true
   }
-  await Promise.all(Array.from({ length: GROUPS_AT_ONCE }, worker))
+  await forEachOf(waiting, GROUPS_AT_ONCE, moveGroup, () => !signal.aborted)
   if (left > 0)
     progress.now =
       `${formatCount(left, 'group of this node has', 'groups of this node have')} a member on a drive that is gone, ` +
@@ -423,35 +420,32 @@ async function copyAll(
     const reachable = new Set(cluster.reachable())
     return others.filter((driveId) => reachable.has(driveId)).length >= group.k
   }
-  const worker = async (): Promise<void> => {
-    for (let row = queue.shift(); row !== undefined && !signal.aborted; row = queue.shift()) {
-      const { bucketId, blobId, pgId } = row
-      try {
-        const givesWay = await pace?.take(row.size / group.k, work)
-        await native.rebuildShardOn(storedBytes(row), index, to, givesWay)
-        pace?.wrote(row.size / group.k, work)
-        count(progress, 'shards')
-        count(progress, 'bytes', row.size)
-      } catch (error) {
-        // In a drain or rebalancing, the old drive still works. Never skip a shard that it may hold, because the blob
-        // could become unreadable when that drive leaves the group.
-        const isNeeded =
-          planned === true &&
-          (!cluster.reachable().includes(from) ||
-            (await native.hasShards(from, [{ bucketId, blobId, pgId, index }]))[0] === true)
-        if (nativeErrorKind(error) !== 'ShardsUnavailable' || !enoughAnswer() || isNeeded) {
-          // Fail the whole move, so that the old drive stays in the group and the move is retried later. This matters
-          // even for a dead drive: if fewer than k other drives of the group answer, its return may be the only way to
-          // read the blobs.
-          queue.length = 0
-          throw error
-        }
-        // The drives answer, but this one blob has too few shards for a rebuild. Queue it for repair and continue, so
-        // that the other blobs get their shards.
-        await metadata.repairs.report([{ bucketId, blobId, pgId, index, reason: 'drive-lost' }])
-        count(progress, 'shards left to repair')
+  const rebuild = async (row: (typeof queue)[number]): Promise<void> => {
+    const { bucketId, blobId, pgId } = row
+    try {
+      const givesWay = await pace?.take(row.size / group.k, work)
+      await native.rebuildShardOn(storedBytes(row), index, to, givesWay)
+      pace?.wrote(row.size / group.k, work)
+      count(progress, 'shards')
+      count(progress, 'bytes', row.size)
+    } catch (error) {
+      // In a drain or rebalancing, the old drive still works. Never skip a shard that it may hold, because the blob
+      // could become unreadable when that drive leaves the group.
+      const isNeeded =
+        planned === true &&
+        (!cluster.reachable().includes(from) ||
+          (await native.hasShards(from, [{ bucketId, blobId, pgId, index }]))[0] === true)
+      if (nativeErrorKind(error) !== 'ShardsUnavailable' || !enoughAnswer() || isNeeded) {
+        // Fail the whole move, so that the old drive stays in the group and the move is retried later. This matters
+        // even for a dead drive: if fewer than k other drives of the group answer, its return may be the only way to
+        // read the blobs.
+        throw error
       }
+      // The drives answer, but this one blob has too few shards for a rebuild. Queue it for repair and continue, so
+      // that the other blobs get their shards.
+      await metadata.repairs.report([{ bucketId, blobId, pgId, index, reason: 'drive-lost' }])
+      count(progress, 'shards left to repair')
     }
   }
-  await Promise.all(Array.from({ length: CONCURRENCY }, worker))
+  await forEachOf(queue, CONCURRENCY, rebuild, () => !signal.aborted)
 }

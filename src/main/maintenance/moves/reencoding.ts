@@ -6,6 +6,7 @@
  * When no such group is left and drives get full, the task frees space: it converts small blobs from full copies to the
  * erasure code (oldest-copies.ts chooses them).
  */
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatCount } from '../../../shared/amounts.ts'
 import { filterInSlices } from '../../../shared/time-slices.ts'
 import type { BlobId, BucketId, DriveId, NodeId, PgId } from '../../../shared/ids.ts'
@@ -283,25 +284,22 @@ class Batch {
    */
   async run(rows: readonly BlobRow[], concurrency: number): Promise<{ full: DriveId | null; movedBytes: number }> {
     const { options, progress } = this.#input
-    const queue = [...rows]
     let movedBytes = 0
-    const worker = async (): Promise<void> => {
-      for (let row = queue.shift(); row !== undefined && this.#goesOn(); row = queue.shift()) {
-        try {
-          if (!(await this.#reencode(row))) continue
-          movedBytes += row.size
-          count(progress, 'blobs')
-          count(progress, 'bytes', row.size)
-        } catch (error) {
-          count(progress, 'failures')
-          options.logger.warn(
-            { err: error, blob: row.blobId, pg: row.pgId },
-            'a blob could not be re-encoded, trying again later',
-          )
-        }
+    const reencode = async (row: BlobRow): Promise<void> => {
+      try {
+        if (!(await this.#reencode(row))) return
+        movedBytes += row.size
+        count(progress, 'blobs')
+        count(progress, 'bytes', row.size)
+      } catch (error) {
+        count(progress, 'failures')
+        options.logger.warn(
+          { err: error, blob: row.blobId, pg: row.pgId },
+          'a blob could not be re-encoded, trying again later',
+        )
       }
     }
-    await Promise.all(Array.from({ length: concurrency }, worker))
+    await forEachOf(rows, concurrency, reencode, () => this.#goesOn())
     return { full: this.#full, movedBytes }
   }
 

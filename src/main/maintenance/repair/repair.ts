@@ -3,6 +3,7 @@
  * damaged. Each report gives the queue entry a new id, and the entry is removed by that id. So a shard that is reported
  * again during its repair stays in the queue (rule `repair-ids`).
  */
+import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import type { BlobId, BucketId, DriveId, PgId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
@@ -67,14 +68,11 @@ export function shardRepair(options: RepairOptions): ShardRepair {
       after = entries.length === batch ? entries.at(-1)! : null
       const online = new Set(options.drives())
       const known = await groupsNow(options.groups, entries)
-      const queue = [...entries]
-      const worker = async (): Promise<void> => {
-        for (let entry = queue.shift(); entry !== undefined && !signal.aborted; entry = queue.shift()) {
-          if (backoff.isDue(entry.entryId, Date.now()))
-            await repairOne(options, entry, known.get(entry.pgId) ?? null, online, progress, backoff)
-        }
+      const repair = async (entry: (typeof entries)[number]): Promise<void> => {
+        if (backoff.isDue(entry.entryId, Date.now()))
+          await repairOne(options, entry, known.get(entry.pgId) ?? null, online, progress, backoff)
       }
-      await Promise.all(Array.from({ length: CONCURRENCY }, worker))
+      await forEachOf(entries, CONCURRENCY, repair, () => !signal.aborted)
       return entries.length === batch
     },
   }
