@@ -8,9 +8,10 @@ import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { DRIVE_SIZE_UNIT_BYTES, DRIVES_SEEN_BY_ALL } from '../../shared/limits.ts'
 import type { NativePlane, PlanePeerState } from '../../shared/native/plane.ts'
 import type { StorageClass } from '../../shared/s3/storage-classes.ts'
-import { reserveBytes, type LocalDrives } from './drives/local-drives.ts'
+import { isNearlyFull, reserveBytes, type LocalDrives } from './drives/local-drives.ts'
 import type { Member, MemberDrive, Membership } from './membership/contract.ts'
 import type { Logger } from '../../shared/logger.ts'
+import { drivesWithRoom } from '../placement/class-plan.ts'
 import type { PlacementDrive } from '../placement/erasure-code.ts'
 import { driveSpace } from '../placement/full-copies.ts'
 import type { DriveView } from '../placement/groups.ts'
@@ -246,7 +247,7 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
   }
 
   #refreshView(): void {
-    const drives: PlacementDrive[] = this.#reachable
+    const placeable: PlacementDrive[] = this.#reachable
       .filter((drive) => drive.placeable)
       .map(({ driveId, nodeId, zone, totalBytes, kind }) => ({
         driveId,
@@ -255,6 +256,9 @@ export class ClusterDrives extends EventEmitter<{ change: [] }> {
         totalBytes,
         ...(kind && { kind }),
       }))
+    // Only with kinds do some drives fill up long before the others.
+    const nearlyFull = this.#classes.some(({ kind }) => kind !== null) ? this.#reachable.filter(isNearlyFull) : []
+    const drives = drivesWithRoom(placeable, new Set(nearlyFull.map(({ driveId }) => driveId)))
     // The drive of a new node counts only when it can be used. Otherwise writes would be refused until then.
     const everTwoDrives = this.#view.everTwoDrives || this.#options.local.everTwoDrives || this.#reachable.length > 1
     const { version, ...before } = this.#view
@@ -306,6 +310,7 @@ function differs(before: readonly MemberDrive[], now: readonly MemberDrive[]): b
         old.state !== drive.state ||
         old.kind !== drive.kind ||
         old.totalBytes !== drive.totalBytes ||
+        isNearlyFull(old) !== isNearlyFull(drive) ||
         Math.abs(old.freeBytes - drive.freeBytes) > drive.totalBytes * SPACE_CHANGE_FRACTION
       )
     })

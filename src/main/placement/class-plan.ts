@@ -47,6 +47,17 @@ export function chooseClassPlan(
     : result(drives, onAll, false)
 }
 
+/**
+ * Leaves out the drives that are nearly full, if the others protect as well. So a class leaves its kind before those
+ * drives refuse a shard, which would fail uploads until all nodes know.
+ */
+export function drivesWithRoom(drives: PlacementDrive[], nearlyFull: ReadonlySet<string>): PlacementDrive[] {
+  if (nearlyFull.size === 0) return drives
+  const others = drives.filter(({ driveId }) => !nearlyFull.has(driveId))
+  const [onOthers, onAll] = [chooseErasureCode(others, 'auto'), chooseErasureCode(drives, 'auto')]
+  return onOthers !== null && onAll !== null && protectsLike(onOthers, onAll) ? others : drives
+}
+
 export const wantedParity = ({ code }: Pick<ClassLayout, 'code'>, defaultCode: 'auto' | ErasureCode): number =>
   code?.m ?? (defaultCode === 'auto' ? AUTO_PARITY : defaultCode.m)
 
