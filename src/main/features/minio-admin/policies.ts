@@ -6,7 +6,7 @@ import { S3Error } from '../../s3/errors.ts'
 import type { AdminCall, AdminRoute, AdminRoutes } from './call.ts'
 import { invalid } from './fields.ts'
 import { attachedPolicies, type Holder, ifPresent, kindOf, listAll, requireHolder } from './identities.ts'
-import { asSent, BUILT_IN, translatePolicy } from './policy-documents.ts'
+import { asSent, BUILT_IN, translatePolicy } from '../../access/minio-policies.ts'
 
 interface ManagedPolicy {
   PolicyName: string

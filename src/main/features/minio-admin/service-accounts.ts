@@ -26,7 +26,7 @@ import {
   SERVICE_ACCOUNTS,
   type User,
 } from './identities.ts'
-import { asSent, documentOf, translatePolicy } from './policy-documents.ts'
+import { asSent, documentOf, translatePolicy } from '../../access/minio-policies.ts'
 
 interface ServiceAccount {
   AccessKeyId: string

@@ -1,7 +1,7 @@
 /** MinIO's built-in policies, and the translation of its policy documents to IAM's. IAM then validates the result. */
-import { isObject } from '../../../shared/json/is-object.ts'
-import { malformedPolicy } from '../../../shared/s3/iam-error.ts'
-import { listOf, parsePolicy, PolicyError } from '../../access/policy.ts'
+import { isObject } from '../../shared/json/is-object.ts'
+import { malformedPolicy } from '../../shared/s3/iam-error.ts'
+import { listOf, parsePolicy, PolicyError } from './policy.ts'
 
 const VERSION = '2012-10-17'
 /** The actions that stand for MinIO's `admin:*`. `anvil:*` has an effect only in the tenant of the operators. */

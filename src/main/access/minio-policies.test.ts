@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parsePolicy, type Policy } from '../../access/index.ts'
-import { asSent, translatePolicy } from './policy-documents.ts'
+import { parsePolicy, type Policy } from './index.ts'
+import { asSent, translatePolicy } from './minio-policies.ts'
 
 const policyOf = (...Statement: object[]): Policy => parsePolicy(translatePolicy({ Statement }), 'identity')
 
