@@ -48,6 +48,8 @@ test('a folder that cannot be a drive is refused, and nothing changes', async ()
     /ended with 1: .*fourth cannot be added: it is a relative path/,
   )
   await refuses('add', at('photos'), /other files \(cat\.jpg\)/)
+  await refuses('add', at('photos/cat.jpg'), /is a file, not a folder/)
+  await refuses('add', `${node.stateDir}/postgres/data/more`, /embedded Postgres/)
   await refuses('add', at('other'), /another deployment/)
   await refuses('add', at('other/inner'), /within the drive at \S+other/)
   await refuses('add', second, /a drive of this node already, and is online/)

@@ -104,6 +104,10 @@ describe('as in MinIO', { skip, timeout: 180_000 }, () => {
     })
     assert.deepEqual(rule, { NewerNoncurrentVersions: 2 })
     const client = node.s3()
+    const { Rules } = await client.send(new s3.GetBucketLifecycleConfigurationCommand({ Bucket: 'kept' }))
+    await client.send(
+      new s3.PutBucketLifecycleConfigurationCommand({ Bucket: 'kept', LifecycleConfiguration: { Rules } }),
+    )
     for (const Body of '12345') await client.send(new s3.PutObjectCommand({ Bucket: 'kept', Key: 'a', Body }))
     const versions = async () => (await client.send(new s3.ListObjectVersionsCommand({ Bucket: 'kept' }))).Versions!
     await until('three versions stay', async () => (await versions()).length === 3)
@@ -118,6 +122,30 @@ describe('as in MinIO', { skip, timeout: 180_000 }, () => {
       return JSON.parse(await mc(endpoint, 'admin policy info s mine')).policyInfo.Policy
     })
     assert.deepEqual(read, sent)
+  })
+
+  test("a session policy on a bucket's objects also covers its listing", async () => {
+    const on = (Effect: string, name: string) => ({ Effect, Action: ['s3:*'], Resource: [`arn:aws:s3:::${name}`] })
+    const lists = async (endpoint: string, ...Statement: object[]) => {
+      const sts = new STSClient({ endpoint, region: 'us-east-1', credentials: node.credentials })
+      const Policy = JSON.stringify({ Version: '2012-10-17', Statement })
+      const asked = new AssumeRoleCommand({ RoleArn: 'arn:xxx:xxx:xxx:xxxx', RoleSessionName: 'any', Policy })
+      const { AccessKeyId, SecretAccessKey, SessionToken } = (await sts.send(asked)).Credentials!
+      const credentials = { accessKeyId: AccessKeyId!, secretAccessKey: SecretAccessKey!, sessionToken: SessionToken! }
+      const listing = node.s3({ endpoint, credentials }).send(new s3.ListObjectsV2Command({ Bucket: 'listed' }))
+      return listing.then(
+        () => 'allowed',
+        ({ name }: Error) => name,
+      )
+    }
+    const outcomes = await same(async (endpoint) => {
+      await mc(endpoint, 'mb s/listed')
+      return [
+        await lists(endpoint, on('Allow', 'listed/*')),
+        await lists(endpoint, on('Allow', '*'), on('Deny', 'listed/*')),
+      ]
+    })
+    assert.deepEqual(outcomes, ['allowed', 'AccessDenied'])
   })
 
   test('a forced deletion of a folder is refused, not claimed', async () => {

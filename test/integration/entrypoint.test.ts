@@ -185,7 +185,15 @@ test('`mc ready local` waits until the node is ready', async (t) => {
 test('a command of MinIO that Anvil cannot follow is refused, and so is its data', () => {
   assert.match(enter(['server']).stderr, /needs a folder/)
   assert.match(enter(['server', data, '--ftp=address=:21']).stderr, /has no option --ftp /)
-  for (const pattern of ['/d{a...d}', '/d{4...1}', '/d{...4}', '/d{1...2}/{x...y}', '/d{1...99999999}'])
+  for (const pattern of [
+    '',
+    '/d,{1...2}',
+    '/d{a...d}',
+    '/d{4...1}',
+    '/d{...4}',
+    '/d{1...2}/{x...y}',
+    '/d{1...99999999}',
+  ])
     assert.equal(enter(['server', pattern]).args, '', pattern)
   assert.match(enter(['server', 'http://minio{1...4}/data']).stderr, /takes no URLs/)
   assert.match(enter(['server', data, '--address']).stderr, /--address needs a value/)

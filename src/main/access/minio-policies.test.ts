@@ -91,3 +91,10 @@ test('a policy reads back as it was sent, but a statement cannot hide behind the
   assert.equal(asSent(JSON.stringify(hiding)), JSON.stringify(hiding))
   assert.throws(() => translatePolicy(hiding), /must not begin with/)
 })
+
+test('a policy that the added statements would make too long has the buckets in its own statements', () => {
+  const Statement = [{ Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::a/*' }]
+  assert.deepEqual(JSON.parse(translatePolicy({ Statement }, 150)).Statement, [
+    { ...Statement[0], Resource: ['arn:aws:s3:::a/*', 'arn:aws:s3:::a'] },
+  ])
+})

@@ -34,22 +34,33 @@ export const BUILT_IN: ReadonlyMap<string, string> = new Map([
   ['consoleAdmin', documentOf({ Effect: 'Allow', Action: ADMIN_ACTIONS, Resource: ['*'] }, onBuckets('s3:*'))],
 ])
 
-/** Returns the text of the IAM policy. @throws IamError MalformedPolicyDocument */
-export function translatePolicy(policy: Readonly<Record<string, unknown>>): string {
+/**
+ * Returns the text of the IAM policy.
+ * @param maxChars a longer text gets a shorter form, which `asSent` cannot reverse
+ * @throws IamError MalformedPolicyDocument
+ */
+export function translatePolicy(policy: Readonly<Record<string, unknown>>, maxChars = Infinity): string {
   if (isDeeperThan(MAX_DEPTH, policy)) throw malformedPolicy('The policy is nested too deeply.')
   const { Version: version, ID: id, Statement: statements, ...rest } = policy
   // A policy that was read through IAM already has the added statements.
-  const own = listOf(statements).filter((statement) => !isAdded(statement))
-  const translated = withoutRepeats(own.flatMap(translateStatement)).flatMap((one, at) => withBuckets(one, at + 1))
-  if (withoutRepeats([...translated, ...listOf(statements).filter(isAdded)]).length > translated.length)
+  const own = withoutRepeats(
+    listOf(statements)
+      .filter((one) => !isAdded(one))
+      .flatMap(translateStatement),
+  )
+  const marked = own.flatMap((one, at) => withBuckets(one, `${ADDED}${at + 1}`))
+  if (withoutRepeats([...marked, ...listOf(statements).filter(isAdded)]).length > marked.length)
     throw malformedPolicy(`A Sid must not begin with ${ADDED}.`)
-  return JSON.stringify({
-    // Without a version, IAM would take `${aws:username}` as plain text.
-    Version: (version ?? '') === '' ? VERSION : version,
-    Id: id,
-    ...rest,
-    Statement: statements === undefined ? undefined : translated,
-  })
+  const textOf = (translated: unknown[]): string =>
+    JSON.stringify({
+      // Without a version, IAM would take `${aws:username}` as plain text.
+      Version: (version ?? '') === '' ? VERSION : version,
+      Id: id,
+      ...rest,
+      Statement: statements === undefined ? undefined : translated,
+    })
+  const text = textOf(marked)
+  return text.length <= maxChars ? text : textOf(withoutRepeats(own.flatMap((one) => withBuckets(one, undefined))))
 }
 
 /**
@@ -88,7 +99,7 @@ function translateStatement(statement: unknown): unknown[] {
  * In MinIO, the resource `BUCKET/*` also matches the bucket itself. So a Deny or an exception gets the bucket too. An
  * Allow gets only the listing of the bucket, because its author may not know that MinIO also allows changing it.
  */
-function withBuckets(statement: unknown, place: number): unknown[] {
+function withBuckets(statement: unknown, Sid: string | undefined): unknown[] {
   if (!isObject(statement)) return [statement]
   const { Effect, Resource, NotResource, Condition } = statement
   const named = listOf(Resource ?? NotResource)
@@ -97,9 +108,11 @@ function withBuckets(statement: unknown, place: number): unknown[] {
     .filter((bucket) => bucket !== undefined)
   const added = [...new Set(buckets).difference(new Set(named))]
   if (added.length === 0) return [statement]
-  const Sid = `${ADDED}${place}`
-  if (Effect === 'Deny')
-    return Resource === undefined ? [statement] : [statement, { ...statement, Sid, Resource: added }]
+  if (Effect === 'Deny') {
+    if (Resource === undefined) return [statement]
+    if (Sid === undefined) return [{ ...statement, Resource: [...named, ...added] }]
+    return [statement, { ...statement, Sid, Resource: added }]
+  }
   if (Resource === undefined) return [{ ...statement, NotResource: [...named, ...added] }]
   const Action = listingActionsOf(statement)
   return Action.length === 0 ? [statement] : [statement, { Sid, Effect, Action, Resource: added, Condition }]

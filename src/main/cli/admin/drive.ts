@@ -72,4 +72,5 @@ const takeBack = (name: string): Promise<void> =>
       throw new AdminError(`${resolve(name)} holds no drive: mount the disk that was given up there`)
     await takeDriveBack({ metadata, by: operatorName() }, driveId)
     printLine(`drive ${names.drive(driveId)} is used again as soon as its node finds it in its folder`)
+    printLine('If `drive remove` has taken that folder out, run `anvil admin drive add` for it again.')
   })

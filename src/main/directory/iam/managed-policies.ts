@@ -17,7 +17,7 @@ import { firstTags, tagItems, tagOperations } from './tags.ts'
 
 const MAX_POLICIES = 1500
 export const MAX_VERSIONS = 5
-const MAX_CHARS = 6144
+export const MAX_CHARS = 6144
 
 /** A managed policy. For AWS's predefined policies, such as AmazonS3FullAccess, `id` is the ARN. */
 export interface PolicyRow {

@@ -4,6 +4,7 @@
  */
 import { iamAccessDenied, IamError, validationError } from '../../../shared/s3/iam-error.ts'
 import { MAX_INLINE_SESSION_POLICY_CHARS, MAX_SESSION_POLICY_CHARS } from '../../../shared/limits.ts'
+import { translatePolicy } from '../../access/minio-policies.ts'
 import type { IamCaller, IamResult, SessionOrigin } from '../contract.ts'
 import { makeSession, type SessionClaims } from '../sessions.ts'
 import { IDENTITY_COLUMNS, type IamCall, type IamOperation, type IdentityRow } from './call.ts'
@@ -110,9 +111,12 @@ async function ownCredentials(call: IamCall): Promise<IamResult> {
     throw iamAccessDenied(`User: ${arn} is not authorized to perform: sts:AssumeRole`)
   const seconds = call.seconds('DurationSeconds', 900, 7 * 24 * HOUR) ?? HOUR
   const given = await sessionPolicies(call, tenantId)
-  const policies = given.length === 0 ? [SESSION_OF_USER] : [...given, ONLY_S3_AND_STS]
+  const policies = given.length === 0 ? [SESSION_OF_USER] : [...given.map(asInMinio), ONLY_S3_AND_STS]
   return { Credentials: credentials(call, { ...sourceOf(call), roleId: '', roleSession: '', policies }, seconds) }
 }
+
+/** In MinIO, `BUCKET/*` also stands for the bucket. Nobody reads a session's policy back, so it gets the short form. */
+const asInMinio = (document: string): string => translatePolicy(JSON.parse(document) as Record<string, unknown>, 0)
 
 const sourceOf = ({ caller: { source }, mfaMs }: IamCall): IamCaller['source'] => ({
   ...source,

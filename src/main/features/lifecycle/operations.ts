@@ -30,7 +30,10 @@ export const putBucketLifecycle: Operation = {
     const { bucket } = call
     if ((call.headers.get(TRANSITION_HEADER) ?? TRANSITION_DEFAULT) !== TRANSITION_DEFAULT)
       throw notImplemented(TRANSITION_HEADER)
-    const rules = await parseLifecycleRules(await call.readXml('LifecycleConfiguration'), isMinioClient(call.headers))
+    // Any client must be able to write back the rules that one of MinIO's has set.
+    const isForMinio =
+      isMinioClient(call.headers) || bucket.configuration.lifecycle?.some(({ noncurrent }) => noncurrent?.days === 0)
+    const rules = await parseLifecycleRules(await call.readXml('LifecycleConfiguration'), isForMinio)
     // On AWS, one permission allows all kinds of lifecycle rules. In Anvil, rules that delete objects or versions need
     // the additional permissions in `also`. The reason is Anvil's short permission `bucket:write` (access/grants.ts),
     // which allows setting rules but not deleting objects. Its holder must not be able to delete them through a rule.

@@ -1,6 +1,6 @@
 /** `mc admin policy`. A policy of MinIO is a managed policy of IAM. */
 import type { IamResult, IamStep } from '../../directory/contract.ts'
-import { MAX_VERSIONS } from '../../directory/iam/managed-policies.ts'
+import { MAX_CHARS, MAX_VERSIONS } from '../../directory/iam/managed-policies.ts'
 import { jsonAnswer } from '../../gateway/http/answer.ts'
 import { S3Error } from '../../s3/errors.ts'
 import type { AdminCall, AdminRoute, AdminRoutes } from './call.ts'
@@ -23,7 +23,7 @@ export const policyRoutes: AdminRoutes = {
     async run(call) {
       const PolicyName = call.parameter('name')
       if (PolicyName.includes(',')) throw invalid('The name of a policy must not have a comma.')
-      const PolicyDocument = translatePolicy((await call.plainBody()).all)
+      const PolicyDocument = translatePolicy((await call.plainBody()).all, MAX_CHARS)
       await call.change(async (iam) => {
         const present = (await policiesByName(iam, 'Local')).get(PolicyName)
         if (present === undefined) await iam('CreatePolicy', { PolicyName, PolicyDocument })

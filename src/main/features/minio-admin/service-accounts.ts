@@ -9,6 +9,7 @@
 import { parseIsoDate } from '../../../shared/dates.ts'
 import type { IamResult, IamStep } from '../../directory/contract.ts'
 import { makeAccessKey, makeSecretKey } from '../../directory/credentials.ts'
+import { MAX_INLINE_CHARS } from '../../directory/iam/inline-policies.ts'
 import { emptyAnswer } from '../../gateway/http/answer.ts'
 import { S3Error } from '../../s3/errors.ts'
 import type { AdminCall, AdminRoutes } from './call.ts'
@@ -45,6 +46,8 @@ interface Restrictions {
 
 /** The names of the inline policies of a service account of the root. */
 const [POLICY, EXPIRY] = ['minio-policy', 'minio-expiry']
+/** The inline policies of a user share one limit, and the expiry needs the rest of it. */
+const POLICY_CHARS = MAX_INLINE_CHARS.user - 200
 const EVERYTHING = documentOf({ Effect: 'Allow', Action: '*', Resource: '*' })
 /** MinIO writes the start of 1970 for a service account that does not expire. */
 const NO_EXPIRY_MS = 0
@@ -247,7 +250,7 @@ function restrictionsOf(body: Fields, policyField: string, expiryField: string):
   const isUnset = expiryMs !== undefined && expiryMs <= NO_EXPIRY_MS
   if (expiryMs !== undefined && !isUnset && expiryMs <= Date.now())
     throw invalid(`${expiryField} must be in the future.`)
-  return { policy: policy && translatePolicy(policy), expiryMs: isUnset ? NO_EXPIRY_MS : expiryMs }
+  return { policy: policy && translatePolicy(policy, POLICY_CHARS), expiryMs: isUnset ? NO_EXPIRY_MS : expiryMs }
 }
 
 function statusOf(status: string): string {

@@ -1,5 +1,5 @@
 /** Adds a drive to the running node, or takes one out, for `anvil admin drive add` and `drive remove`. */
-import { access, constants, realpath } from 'node:fs/promises'
+import { access, constants, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join, resolve, sep } from 'node:path'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { fileSystemWarnings } from '../../../shared/file-systems.ts'
@@ -140,6 +140,9 @@ export class DriveChanges {
     this.#requireApart(real)
     if (real.split(sep).includes('node_modules'))
       throw new AdminError('it is inside node_modules, where the next npm install deletes it')
+    if (isInside(real, join(await realpath(config.stateDir), 'postgres')))
+      throw new AdminError('it is within the folder of the embedded Postgres')
+    if (!(await stat(existing)).isDirectory()) throw new AdminError(`${existing} is a file, not a folder`)
     for (let outer = dirname(real); outer !== dirname(outer); outer = dirname(outer))
       if (await exists(join(outer, DRIVE_FILE))) throw new AdminError(`it is within the drive at ${outer}`)
     await access(existing, constants.R_OK | constants.W_OK | constants.X_OK).catch((error: unknown) => {
