@@ -73,6 +73,8 @@ const CHANGING = [
   'admin class set',
   'admin drain drive',
   'admin drain node',
+  'admin drive add',
+  'admin drive remove',
   'admin drive replace',
   'admin drive set-kind',
   'admin fsck',
