@@ -60,7 +60,7 @@ export interface Ambush {
 }
 
 /**
- * Kills the node that moves objects, when it has just moved one of a batch and others still wait.
+ * Kills the node that moves objects, when it has just moved one and some of a batch still wait.
  * @returns the node, and how many of the objects it has left unmoved
  */
 export async function killMover(ambush: Ambush): Promise<{ node: number; left: number }> {
@@ -74,10 +74,20 @@ export async function killMover(ambush: Ambush): Promise<{ node: number; left: n
 
 async function killIfAtWork(ambush: Ambush): Promise<{ node: number; left: number } | null> {
   let before = await progressOf(ambush)
+  const counted = new Map<number, number>()
+  /** A pass that began before the batch was written does not move it, and may have older objects for minutes. */
+  const movesOthers = async (node: number): Promise<boolean> => {
+    const [asked] = await Promise.allSettled([status(ambush.cluster.nodes[node]!)])
+    if (asked.status === 'rejected') return false
+    const objects = asked.value.background.tasks.find(({ name }) => name === TASK)?.counters['objects'] ?? 0
+    const hasGrown = objects > (counted.get(node) ?? Infinity)
+    counted.set(node, objects)
+    return hasGrown
+  }
   for (const endMs = performance.now() + BATCH_MS; performance.now() < endMs; await sleep(20)) {
     const now = await progressOf(ambush)
     const node = ambush.cluster.nodes.findIndex(({ dir }) => now.drive?.startsWith(`${dir}/`))
-    if (node !== -1 && now.moved > before.moved && now.waiting >= LEAST_WAITING) {
+    if (node !== -1 && now.waiting >= LEAST_WAITING && (now.moved > before.moved || (await movesOthers(node)))) {
       await ambush.kill(node)
       return { node, left: (await progressOf(ambush)).waiting }
     }
