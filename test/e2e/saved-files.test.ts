@@ -193,8 +193,11 @@ test('a full disk on standard output is one line and a failure', inTerminal, asy
     `cat s3://${Bucket}/some --tls-ca plain.crt`,
     'admin tenant list',
     '--help',
-  ])
-    assert.equal(await typed(1, `${line} > /dev/full`), 'anvil: cannot write to standard output: the disk is full\r\n')
+  ]) {
+    // A slow command draws its progress first, and erases it.
+    const shown = (await typed(1, `${line} > /dev/full`)).split('\x1B[K').at(-1)
+    assert.equal(shown, 'anvil: cannot write to standard output: the disk is full\r\n')
+  }
 })
 
 test('a bad bucket name is refused with the rule', inTerminal, async () => {

@@ -15,11 +15,12 @@ test('any token is packed into letters and digits, and comes back whole', () =>
     }),
   ))
 
-test('a token that a user holds stays valid', async () => {
+test('a token that a user holds stays valid', async (t) => {
   const token = readBearerToken(
     'hf_anvil1Z2OLXR9kaiSjUIS12U7Fi3TEKTBKzli1rx3uGdA4YxZ2kbfD5ITM5Nxe8NR78wT59A8xAjX8sIb5MAs3DjKBeE1ywtTC0MTUwNYF6ECJgaGtQCAA',
   )
   assert.deepEqual([token?.accessKey, JSON.parse(token!.policy!).Version], [keys.accessKey, '2012-10-17'])
+  t.mock.timers.enable({ apis: ['Date'], now: token!.issuedMs })
   assert.equal(await token!.isSignedWith(keys.secretKey), true)
 })
 
