@@ -333,9 +333,13 @@ test('other commands find the node as well', async () => {
       async (host) => JSON.parse(await ok('cluster', 'status', '--json', ...host)) as { nodes: { drives: object[] }[] },
     ),
   )
-  // The free space changes all the time.
+  // The free space changes all the time, and so does the space that objects do not use.
   const steady = (status: typeof socket): unknown =>
-    JSON.parse(JSON.stringify(status, (name, value: unknown) => (name === 'freeBytes' ? 0 : value)))
+    JSON.parse(
+      JSON.stringify(status, (name, value: unknown) =>
+        /^(free|ahead|compaction|overhead|mirror|other)Bytes$/.test(name) ? 0 : value,
+      ),
+    )
   assert.deepEqual(steady(socket), steady(grpc))
   const [events, overGrpc] = await Promise.all(
     [[], ['--host', `http://${node.env['GRPC_BIND_ADDR']}`]].map(

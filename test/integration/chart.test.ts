@@ -128,7 +128,7 @@ describe('the Helm chart', { skip: missing === null ? false : `this machine lack
   test('a value that does not exist, or has a wrong form, is refused', () => {
     for (const wrong of [
       'replica=3',
-      'drives.count=17',
+      'drives.count=129',
       'drives.size=lots',
       'settings.REGION=null',
       'postgres.create=maybe',
