@@ -24,6 +24,7 @@ import { fileURLToPath } from 'node:url'
 import { json } from 'node:stream/consumers'
 import { S3Client, type S3ClientConfig } from '@aws-sdk/client-s3'
 import { Client, type QueryResultRow } from 'pg'
+import { YOUNG_GENERATION_FLAG } from '../../src/main/node/heap-growth.ts'
 import { EMBEDDED_DATABASES, embeddedClientConfig } from '../../src/main/postgres/embedded/supervisor.ts'
 import { freePort } from './ports.ts'
 import { createEmbeddedPostgres } from './postgres-templates.ts'
@@ -109,7 +110,7 @@ export class NodeProcess {
     // `npm test` has already built this checkout, so the check of bin/anvil would only cost time.
     this.#program =
       options.checkout === undefined
-        ? [process.execPath, join(ROOT, 'src', 'main', 'cli', 'main.ts')]
+        ? [process.execPath, YOUNG_GENERATION_FLAG, join(ROOT, 'src', 'main', 'cli', 'main.ts')]
         : [join(options.checkout, 'bin', 'anvil')]
     // This is the default without ANVIL_STATE_DIR. So commands that run in `dir` find the node.
     this.stateDir = join(dir, 'anvil-data')

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
+import { YOUNG_GENERATION_FLAG } from '../../src/main/node/heap-growth.ts'
 import { handWritten, root } from './sources.ts'
 
 interface Manifest {
@@ -138,4 +139,13 @@ test("the scripts that the system's Node runs import no TypeScript", () => {
     const code = `await import(${JSON.stringify(path.join(root, 'scripts', script))})`
     execFileSync(process.execPath, ['--no-strip-types', '--input-type=module', '--eval', code])
   }
+})
+
+test('each script that starts Anvil limits the young generation', () => {
+  for (const file of ['bin/anvil', 'docker/anvil', 'scripts/package/files.mjs'])
+    assert.match(
+      fs.readFileSync(path.join(root, file), 'utf8'),
+      new RegExp(`^exec \\S+ ${YOUNG_GENERATION_FLAG} `, 'm'),
+      file,
+    )
 })

@@ -13,6 +13,12 @@ import { setFlagsFromString } from 'node:v8'
 const GROWTH_PERCENT = 150
 
 /**
+ * Limits the young generation of each thread to two halves of 32 MiB. On a large host, V8 would take 64 MiB for each.
+ * V8 reads this flag only before it makes a heap, so every script that starts Anvil passes it to Node.
+ */
+export const YOUNG_GENERATION_FLAG = '--max-semi-space-size=32'
+
+/**
  * Sets the V8 flag for heap growth, for all threads. Call it after the threads have started. V8 rejects its code cache
  * once a flag has changed, which would slow down their start.
  */
