@@ -38,7 +38,7 @@ const planOf = (groups: GroupSource, { drives, byKind }: Drives, mostMoves: numb
     groups,
     drives.filter(({ takesShards }) => takesShards),
     new Map(drives.map((drive) => [drive.driveId, drive])),
-    { mostMoves, byKind },
+    { mostMoves, byKind, full: drives.filter(({ isFull }) => isFull) },
   )
 
 /**

@@ -44,7 +44,7 @@ export interface OperatedDirectory {
  */
 export const drivesOf = ({
   nodes,
-}: ClusterStatus__Output): (PlacementDrive & { freeBytes: number; takesShards: boolean })[] =>
+}: ClusterStatus__Output): (PlacementDrive & { freeBytes: number; takesShards: boolean; isFull: boolean })[] =>
   nodes.flatMap((node) =>
     node.drives
       .filter(({ state }) => state !== 'lost')
@@ -56,5 +56,6 @@ export const drivesOf = ({
         kind: DRIVE_KINDS.find((one) => one === kind),
         freeBytes: Math.max(0, freeBytes),
         takesShards: node.state === 'alive' && state === 'online',
+        isFull: node.state === 'alive' && state === 'full',
       })),
   )

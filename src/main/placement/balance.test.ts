@@ -77,6 +77,16 @@ test('a plan of the first moves reads only the groups of the drives that give so
   assert.deepEqual(asked, [...new Set(first.moves.map(({ from }) => from))])
 })
 
+test('full drives give shards away and get none, also if other files fill them', async () => {
+  const drives = hosts([8])
+  const groups = filled(drives.slice(0, 6), 200, () => 10 * GIB)
+  const known = new Map(drives.map((drive) => [drive.driveId, drive]))
+  const { moves } = await balancePlan(sourceOf(groups), drives.slice(7), known, { full: drives.slice(0, 7) })
+  assert.deepEqual(new Set(moves.map(({ to }) => to)), new Set(['n0d7']))
+  assert.equal(new Set(moves.map(({ from }) => from)).size, 6)
+  assert.deepEqual((await balancePlan(sourceOf(groups), [], known, { full: drives })).moves, [])
+})
+
 test('large drives hold more; what is even stays', async () => {
   const drives = hosts([4, 4, 4, 4], [1, 2])
   const groups = filled(drives, 2000, () => 8 * GIB)

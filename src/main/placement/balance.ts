@@ -30,6 +30,8 @@ export interface BalanceLimits {
   mostMoves?: number
   /** Whether the drives of each kind are evened out among themselves. @default false */
   byKind?: boolean
+  /** Drives that take no new shards because they are full. They only give shards away. @default [] */
+  full?: readonly PlacementDrive[]
 }
 
 export interface BalanceMove {
@@ -85,10 +87,12 @@ export async function balancePlan(
   limits: BalanceLimits = {},
 ): Promise<BalancePlan> {
   const held = await groups.bytesOnDrives()
-  const kinds = [...Map.groupBy(drives, ({ kind }) => kind).values()]
+  const full = new Set(limits.full)
+  const all = [...drives, ...full]
+  const kinds = [...Map.groupBy(all, ({ kind }) => kind).values()]
   const plans: BalancePlan[] = []
-  for (const some of limits.byKind === true && kinds.length > 1 ? kinds : [drives])
-    plans.push(await planAmong({ groups, held }, some, known, limits))
+  for (const some of limits.byKind === true && kinds.length > 1 ? kinds : [all])
+    plans.push(await planAmong({ groups, held }, withoutFullTargets(some, full, held), known, limits))
   const most = (field: 'apart' | 'apartAfter' | 'apartOfSize'): number => Math.max(...plans.map((one) => one[field]))
   return {
     moves: plans.flatMap(({ moves }) => moves),
@@ -98,6 +102,18 @@ export async function balancePlan(
     apartAfter: most('apartAfter'),
     apartOfSize: most('apartOfSize'),
   }
+}
+
+/** Leaves out the full drives that hold less than their share, because other files fill them. They can take nothing. */
+function withoutFullTargets(
+  drives: readonly PlacementDrive[],
+  full: ReadonlySet<PlacementDrive>,
+  held: ReadonlyMap<string, number>,
+): readonly PlacementDrive[] {
+  const bytesOf = ({ driveId }: PlacementDrive): number => held.get(driveId) ?? 0
+  const usedFraction = sum(drives, bytesOf) / sum(drives, ({ totalBytes }) => totalBytes)
+  const kept = drives.filter((drive) => !full.has(drive) || bytesOf(drive) > usedFraction * drive.totalBytes)
+  return kept.length === drives.length ? drives : withoutFullTargets(kept, full, held)
 }
 
 async function planAmong(
@@ -117,7 +133,7 @@ async function planAmong(
     leastBytes: sum(all, ({ bytes, aim }) => Math.max(0, bytes - aim)),
     apart,
     apartAfter: apart,
-    apartOfSize: (apart * total) / size,
+    apartOfSize: size === 0 ? 0 : (apart * total) / size,
   }
   if (apart <= EVEN || plan.apartOfSize <= tolerated) return plan
 

@@ -97,6 +97,6 @@ export function classObstacle(
   const domain = usual?.keeps === 'zone' ? 'zone' : 'host'
   return (
     `${what} survives the loss of a ${domain} only with at most ${m} shards in each, ` +
-    `and the ${noun}s are spread too unevenly for that`
+    `and the ${noun}s are spread too unevenly for that, in number or in size`
   )
 }

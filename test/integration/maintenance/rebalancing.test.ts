@@ -58,6 +58,19 @@ test('a rebalancing begins when a new drive is emptier than the others by more t
   await stage.readAll()
 })
 
+test('a rebalancing relieves drives that are full', async () => {
+  await fill(0.9)
+  const newcomer = await rig.addDrive()
+  const { metadata, groups } = rig
+  const usual = stage.cluster('this process', [])
+  const cluster = { ...usual, placeable: () => usual.placeable().filter(({ driveId }) => driveId === newcomer) }
+  await run(rebalancing({ metadata, groups, logger, cluster, delayMs: 0, beginAt: 0.2 }))
+  assert.notEqual(await metadata.dataMoves.rebalancing(), null)
+  assert.ok((await movedMembers()) > 0)
+  assert.ok((await stage.shardsOn(newcomer)).length > 0)
+  await stage.readAll()
+})
+
 test('a rebalancing neither begins nor goes on while there is something to repair', async () => {
   await fill(0.25)
   await rig.addDrive()

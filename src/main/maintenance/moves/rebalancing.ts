@@ -75,11 +75,15 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
   let isRunning = false
   let nextPlanMs = -Infinity
   const planFor = async (
-    { placeable, known, classes }: Situation,
+    { placeable, full, known, classes }: Situation,
     limits: { tolerated?: number; mostMoves: number },
   ): Promise<BalancePlan> => {
     const beganMs = monotonicMs()
-    const plan = await balancePlan(metadata.groups, placeable, known, { ...limits, byKind: hasKinds({ classes }) })
+    const plan = await balancePlan(metadata.groups, placeable, known, {
+      ...limits,
+      full,
+      byKind: hasKinds({ classes }),
+    })
     nextPlanMs = monotonicMs() + (monotonicMs() - beganMs) * REST
     return plan
   }

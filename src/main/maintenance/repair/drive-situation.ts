@@ -15,6 +15,8 @@ export interface Situation extends DriveSituation {
   gone: ReadonlySet<DriveId>
   lost: ReadonlySet<DriveId>
   drained: DriveStates['drained']
+  /** The drives that are in use and can be read, but take no new shards. */
+  full: readonly PlacementDrive[]
 }
 
 export class DriveSituations {
@@ -42,6 +44,9 @@ export class DriveSituations {
     const look = await readDriveStates(this.#options)
     const placeable = new Map(cluster.placeable().map((drive) => [drive.driveId, drive]))
     const expected = this.#expected.of(look)
+    const reachable = new Set<string>(cluster.reachable())
+    const isFull = ({ driveId }: PlacementDrive): boolean =>
+      reachable.has(driveId) && ![placeable, look.lost, look.drained].some((some) => some.has(driveId as DriveId))
     const [now, settled] = [groups.slots, groups.slotsWith(expected)]
     const classes = now.input.classes.map((definition): [string, ClassSituation] => {
       const { plan: code, survived: fresh, isCarried, isOnKind, parity } = now.of(definition.name)
@@ -60,6 +65,7 @@ export class DriveSituations {
       // A drive that takes shards is not gone, even if its registered node is: the disk may be in another host now.
       gone: new Set([...look.gone].filter((driveId) => !placeable.has(driveId))),
       lost: look.lost,
+      full: look.known.filter(isFull),
       // A drive may still take shards for a moment after its drain begins. It counts as drained once it has stopped.
       drained: new Map([...look.drained].filter(([driveId]) => !placeable.has(driveId))),
       code: now.plain.plan,
