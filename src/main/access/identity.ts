@@ -25,12 +25,16 @@ export interface IdentityDescription extends PrincipalNames {
    * them must allow the request, in addition to the policies of the user or role.
    */
   sessionPolicies?: readonly string[]
+  /** The policy of the access key. It must allow the request as well. */
+  keyPolicy?: string
+  /** From this time on, everything is denied. */
+  expiresMs?: number | undefined
 }
 
 export interface Identity {
   principal: Principal
   policy: Policy
-  /** The session policies, combined into one. It is null if there are none. */
+  /** The session policies and the limits of the access key, combined into one. It is null if there are none. */
   session: Policy | null
   /** The permissions boundary, or null if there is none. */
   boundary: Policy | null
@@ -46,12 +50,11 @@ const compiled = new WeakMap<IdentityDescription, Identity>()
 export function identityOf(caller: IdentityDescription): Identity {
   let identity = compiled.get(caller)
   if (identity === undefined) {
-    const { base, sessionPolicies = [] } = caller
+    const { base } = caller
     const { policy, boundary } =
       base === undefined ? { policy: policyOf(caller), boundary: boundaryOf(caller) } : identityOf(base)
-    const session = sessionPolicies.length === 0 ? null : allOf(sessionPolicies.map(policyOfText))
     const principal = (base ?? caller).root === true ? { ...principalOf(caller), isRoot: true } : principalOf(caller)
-    compiled.set(caller, (identity = { principal, policy, session, boundary }))
+    compiled.set(caller, (identity = { principal, policy, session: limitsOf(caller), boundary }))
   }
   return identity
 }
@@ -60,6 +63,38 @@ function policyOf({ grants, policies = [], root = false }: IdentityDescription):
   const ofGrants = grants.length > 0 || policies.length === 0 ? [policyOfGrants(grants)] : []
   return allOf([...ofGrants, ...[...(root ? [ROOT] : []), ...policies].map(policyOfText)])
 }
+
+function limitsOf(caller: IdentityDescription): Policy | null {
+  const { sessionPolicies = [] } = caller
+  const { keyPolicy, expiresMs = caller.expiresMs } = caller.base ?? caller
+  const limits = [
+    ...(sessionPolicies.length === 0 ? [] : [allOf(sessionPolicies.map(policyOfText))]),
+    ...(keyPolicy === undefined ? [] : [policyOfText(keyPolicy)]),
+    ...(expiresMs === undefined ? [] : [allowsUntil(expiresMs)]),
+  ]
+  return limits.length > 1 ? intersectionOf(limits) : (limits[0] ?? null)
+}
+
+/** The statement that denies everything from this time on. */
+export const deniesFrom = (timeMs: number): object => ({
+  Effect: 'Deny',
+  Action: '*',
+  Resource: '*',
+  Condition: { DateGreaterThanEquals: { 'aws:CurrentTime': new Date(timeMs) } },
+})
+
+const allowsUntil = (timeMs: number): Policy =>
+  policyOfText(JSON.stringify({ Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }, deniesFrom(timeMs)] }))
+
+/** Combines policies. A request is allowed only if each of them allows it. */
+const intersectionOf = (policies: readonly Policy[]): Policy => ({
+  evaluate(request) {
+    const verdicts = policies.map((policy) => policy.evaluate(request))
+    if (verdicts.includes('deny')) return 'deny'
+    return verdicts.every((verdict) => verdict === 'allow') ? 'allow' : 'none'
+  },
+  allowsSomewhere: (action) => policies.every((policy) => policy.allowsSomewhere(action)),
+})
 
 const boundaryOf = ({ boundary }: IdentityDescription): Policy | null =>
   boundary === undefined ? null : policyOfText(boundary)

@@ -4,7 +4,7 @@ import { inTransaction } from '../postgres/connection.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { AdminError } from '../../shared/admin-error.ts'
 import { grant } from './grants.ts'
-import { insertApp, RATE_LIMIT, wrapAppSecret } from '../directory/apps.ts'
+import { insertApp, KEY_IS_DISABLED, RATE_LIMIT, wrapAppSecret } from '../directory/apps.ts'
 import { FIRST_TENANT } from '../directory/deployment.ts'
 import { makeCredentials, makeSecretKey, type Credentials } from '../directory/credentials.ts'
 
@@ -49,7 +49,7 @@ export async function createApp(
 /** Lists the apps of a tenant, or of all tenants if `tenant` is null. They are sorted by tenant and name. */
 export async function listApps(client: ClientBase, tenant: string | null): Promise<AppSummary[]> {
   const { rows } = await client.query<AppSummary>(
-    `SELECT a.client_id AS "clientId", t.name AS tenant, a.name, a.disabled,
+    `SELECT a.client_id AS "clientId", t.name AS tenant, a.name, ${KEY_IS_DISABLED} AS disabled,
        CASE WHEN a.old_secret IS NULL THEN 1 ELSE 2 END AS secrets,
        (SELECT count(*)::integer FROM grants g WHERE g.user_id = a.user_id) AS grants,
        ${RATE_LIMIT} AS "rateLimit", a.created_at AS "createdAt"
@@ -154,8 +154,8 @@ export async function dropOldSecret(client: ClientBase, clientId: string): Promi
 /** Lists the other enabled access keys of the user who owns the key `clientId`. */
 export async function otherActiveKeys(client: ClientBase, clientId: string): Promise<string[]> {
   const { rows } = await client.query<{ client_id: string }>(
-    `SELECT client_id FROM apps WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
-       AND client_id <> $1 AND NOT disabled ORDER BY client_id`,
+    `SELECT client_id FROM apps a WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
+       AND client_id <> $1 AND NOT ${KEY_IS_DISABLED} ORDER BY client_id`,
     [clientId],
   )
   return rows.map((row) => row.client_id)

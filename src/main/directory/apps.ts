@@ -28,6 +28,8 @@ interface AppRow {
   policies: string[]
   boundary: string | null
   password: string | null
+  key_policy: string | null
+  expires_at: Date | null
 }
 
 /**
@@ -42,6 +44,9 @@ export const wrapAppSecret = (keyring: Keyring, clientId: string, secret: string
 /** SQL for the rate limit of the access key with the table alias `a`, as JSON. It is null if there is no limit. */
 export const RATE_LIMIT = `CASE WHEN coalesce(a.requests_per_second, a.bytes_per_second) IS NOT NULL
   THEN json_strip_nulls(json_build_object('requests', a.requests_per_second, 'bytes', a.bytes_per_second)) END`
+
+/** SQL for whether the access key with the table alias `a` is disabled. See the migration `limited_keys`. */
+export const KEY_IS_DISABLED = 'coalesce(a.inactive, a.disabled)'
 
 export async function insertApp(
   client: ClientBase,
@@ -78,15 +83,16 @@ export async function selectCallers(
                ),
                '[]'
              ) AS grants,
-               a.password
+             a.password, a.key_policy, a.expires_at
            FROM (
-             SELECT client_id, user_id, secret_key_id, secret, old_secret_key_id, old_secret, disabled, secret_dropped,
-               requests_per_second, bytes_per_second, NULL AS password
-             FROM apps WHERE client_id = ANY($1)
-             UNION ALL SELECT id, id, NULL, NULL, NULL, NULL, false, false, NULL, NULL, NULL
+             SELECT client_id, user_id, secret_key_id, secret, old_secret_key_id, old_secret,
+               ${KEY_IS_DISABLED} AS disabled, secret_dropped, requests_per_second, bytes_per_second, NULL AS password,
+               policy AS key_policy, expires_at
+             FROM apps a WHERE client_id = ANY($1)
+             UNION ALL SELECT id, id, NULL, NULL, NULL, NULL, false, false, NULL, NULL, NULL, NULL, NULL
              FROM identities WHERE id = ANY($1) AND kind = 'role'
              UNION ALL SELECT user_id, user_id, NULL, NULL, NULL, NULL, ${PASSWORD_IS_LOCKED}, false, NULL, NULL,
-               password
+               password, NULL, NULL
              FROM login_profiles p WHERE user_id = ANY($1)
            ) AS a JOIN identities i ON i.id = a.user_id JOIN tenants t ON t.id = i.tenant_id`,
     values: [clientIds],
@@ -120,6 +126,8 @@ function callerOf(row: AppRow, keyring: Keyring): Caller {
     root: row.root,
     policies: row.policies,
     ...(row.boundary === null ? {} : { boundary: row.boundary }),
+    ...(row.key_policy === null ? {} : { keyPolicy: row.key_policy }),
+    ...(row.expires_at === null ? {} : { expiresMs: row.expires_at.getTime() }),
     ...(row.password === null ? {} : { passwordMark: markOf(row.password) }),
   }
 }

@@ -59,6 +59,10 @@ export interface Caller {
   roleSession?: string
   /** The policies that limit a session. Each is a document or an ARN. @default no limits */
   sessionPolicies?: readonly string[]
+  /** The policy that limits this access key, and the sessions that have its permissions. @default no limit */
+  keyPolicy?: string
+  /** From this time on, the access key and all sessions that came from it may do nothing. @default never */
+  expiresMs?: number | undefined
 }
 
 /** A bucket as listings show it. */

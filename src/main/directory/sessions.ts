@@ -168,6 +168,7 @@ function sessionOf(clientId: string, claims: Sealed, source: Caller | null, base
     secrets: [secretKey],
     sessionPolicies: policies,
     rateLimit: source?.rateLimit,
+    expiresMs: source?.expiresMs,
     mfaMs,
     ...(passwordMark === undefined ? { sourceKey, sourceMark } : { sourceKey: roleId, sourceMark: passwordMark }),
     ...(roleSession === '' ? {} : { roleSession }),

@@ -153,7 +153,7 @@ test('a disabled user has no working service account, and enabling it leaves a d
   assert.equal(await addUser('paused'), 'AccessDenied')
 })
 
-test('a policy and an expiry limit a service account, or are refused', async (t) => {
+test('a policy and an expiry limit a service account of the root', async (t) => {
   const policy = JSON.parse(allow('s3:GetObject')) as object
   const expiration = new Date(Date.now() + 300_000).toISOString()
   assert.equal(await addAccount('narrow', { policy }), 'OK')
@@ -163,12 +163,52 @@ test('a policy and an expiry limit a service account, or are refused', async (t)
   t.after(() => (aheadMs = 0))
   assert.equal(await statusFor('brief'), 403)
   assert.equal(await addAccount('late', { expiration: '2020-01-01T00:00:00Z' }), 'XMinioAdminInvalidArgument')
+})
+
+test("a user's service account may do what both the user and its own policy allow, until it expires", async (t) => {
+  const policyOf = (action: string): object => JSON.parse(allow(action)) as object
+  const edit = (sealed: object) => done('POST update-service-account?accessKey=child', { sealed })
   await addUser('parent')
-  for (const more of [{ policy }, { expiration }])
-    assert.equal(await addAccount('child', { targetUser: 'parent', ...more }), 'XMinioIAMServiceAccountNotAllowed')
-  assert.equal(await addAccount('child', { targetUser: 'parent' }), 'OK')
-  const edit = await outcome('POST update-service-account?accessKey=child', { sealed: { newPolicy: policy } })
-  assert.equal(edit, 'XMinioIAMServiceAccountNotAllowed')
+  assert.equal(await addAccount('child', { targetUser: 'parent', policy: policyOf('s3:*') }), 'OK')
+  assert.equal(await statusFor('child'), 403, 'the user may do nothing')
+  await attach('parent', ['readwrite'])
+  assert.equal(await statusFor('child'), 200)
+  const made = await iam.as(keyOf('child'))('GetSessionToken', {})
+  const session = {
+    accessKeyId: made.text('AccessKeyId'),
+    secretAccessKey: made.text('SecretAccessKey'),
+    sessionToken: made.text('SessionToken'),
+  }
+  const statuses = async () => [await statusFor('child'), await statusOf(iam.s3(session)), await statusFor('parent')]
+  await edit({ newPolicy: policyOf('s3:PutObject') })
+  assert.deepEqual(await statuses(), [403, 403, 200])
+  await edit({ newPolicy: policyOf('s3:*'), newExpiration: new Date(Date.now() + 300_000) })
+  assert.deepEqual(await statuses(), [200, 200, 200])
+  for (const [newStatus, status] of [
+    ['off', 403],
+    ['on', 200],
+  ] as const) {
+    await edit({ newStatus })
+    assert.equal(await statusFor('child'), status)
+  }
+  aheadMs = 400_000
+  t.after(() => (aheadMs = 0))
+  assert.deepEqual(await statuses(), [403, 403, 200])
+  await edit({ newExpiration: '1970-01-01T00:00:00Z' })
+  assert.deepEqual(await statuses(), [200, 200, 200])
+})
+
+test('nodes of earlier versions see a limited key as disabled, and can still disable it', async () => {
+  const sql = (text: string) => iam.rig.admin(async (client) => (await client.query(text)).rows)
+  await addUser('elder')
+  await attach('elder', ['readwrite'])
+  await addAccount('limited', { targetUser: 'elder', expiration: new Date(Date.now() + 300_000) })
+  for (const disabled of [true, false]) {
+    const rows = await sql(`UPDATE apps SET disabled = ${disabled} WHERE client_id = 'limited' RETURNING disabled`)
+    assert.deepEqual(rows, [{ disabled: true }])
+    await iam.directory.refresh()
+    assert.equal(await statusFor('limited'), disabled ? 403 : 200)
+  }
 })
 
 test('a user has up to 50 keys through service accounts, and IAM adds none to them', async () => {

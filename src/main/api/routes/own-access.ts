@@ -6,6 +6,7 @@ import { accountOf, identityOf } from '../../access/index.ts'
 import { listablePrefixes, type Lister, mentionsOf } from '../../access/listable.ts'
 import { listRegions } from '../../admin/regions.ts'
 import { selectBucketsNaming } from '../../directory/buckets.ts'
+import type { Caller } from '../../directory/contract.ts'
 import { route, type Routes, type SignedIn } from './route.ts'
 import { list, object, optional, text } from './schema.ts'
 
@@ -71,10 +72,15 @@ function listerOf({ caller, permissions: { userName, userId, address, arn } }: S
   ])
   return {
     identity: identityOf(caller),
-    mentions: mentionsOf([...((caller.base ?? caller).policies ?? []), ...(caller.sessionPolicies ?? [])]),
+    mentions: mentionsOf(policiesOf(caller)),
     values(key) {
       const value = values.get(key)
       return value === undefined ? undefined : [value]
     },
   }
+}
+
+function policiesOf(caller: Caller): string[] {
+  const { policies = [], keyPolicy } = caller.base ?? caller
+  return [...policies, ...(caller.sessionPolicies ?? []), ...(keyPolicy === undefined ? [] : [keyPolicy])]
 }

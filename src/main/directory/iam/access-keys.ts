@@ -4,7 +4,7 @@
  */
 import { iamAccessDenied, limitExceeded, noSuchEntity } from '../../../shared/s3/iam-error.ts'
 import { ACCESS_KEY_ID } from '../../../shared/s3/names.ts'
-import { insertApp } from '../apps.ts'
+import { insertApp, KEY_IS_DISABLED } from '../apps.ts'
 import { makeCredentials } from '../credentials.ts'
 import type { IamCall, IamOperation, IdentityRow } from './call.ts'
 
@@ -12,6 +12,8 @@ interface KeyRow {
   client_id: string
   disabled: boolean
   created_at: Date
+  policy: string | null
+  expires_at: Date | null
 }
 
 const MAX_KEYS = 2
@@ -40,14 +42,22 @@ export const accessKeyOperations: Record<string, IamOperation> = {
       'AccessKeyMetadata',
       async (after, limit) => {
         const { rows } = await call.client.query<KeyRow>(
-          `SELECT client_id, disabled, created_at FROM apps WHERE user_id = $1 AND client_id > $2
-           ORDER BY client_id LIMIT $3`,
+          `SELECT client_id, ${KEY_IS_DISABLED} AS disabled, created_at, policy, expires_at
+           FROM apps a WHERE user_id = $1 AND client_id > $2 ORDER BY client_id LIMIT $3`,
           [user.id, after, limit],
         )
         return rows
       },
       (row) => row.client_id,
-      (row) => ({ UserName: user.name, AccessKeyId: row.client_id, Status: statusOf(row), CreateDate: row.created_at }),
+      (row) => ({
+        UserName: user.name,
+        AccessKeyId: row.client_id,
+        Status: statusOf(row),
+        CreateDate: row.created_at,
+        // Only a service account of MinIO has these two.
+        PolicyDocument: row.policy === null ? undefined : encodeURIComponent(row.policy),
+        Expiration: row.expires_at ?? undefined,
+      }),
     )
   },
   async UpdateAccessKey(call) {
@@ -116,12 +126,12 @@ export async function requireRoomForKey(call: IamCall, user: IdentityRow, most =
 
 const noSuchKey = (id: string): Error => noSuchEntity(`The Access Key with id ${id} cannot be found.`)
 
-async function keyOf(call: IamCall): Promise<{ user: IdentityRow; id: string }> {
+export async function keyOf(call: IamCall): Promise<{ user: IdentityRow; id: string }> {
   const id = call.required('AccessKeyId', ACCESS_KEY_ID)
   return { user: await call.changed('user', call.userName()), id }
 }
 
-async function changeKey(
+export async function changeKey(
   call: IamCall,
   user: IdentityRow,
   id: string,

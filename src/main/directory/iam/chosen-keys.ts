@@ -1,10 +1,14 @@
-/** Access keys whose id and secret the caller chooses. AWS's API has none, so only `Directory.iamSteps` offers them. */
+/**
+ * Access keys whose id, secret and limits the caller chooses. AWS's API has none, so only `Directory.iamSteps` offers
+ * them.
+ */
 import { isChosenSecret } from '../../../shared/s3/chosen-secret.ts'
 import { entityExists, validationError } from '../../../shared/s3/iam-error.ts'
 import { isAccessKeyId } from '../../../shared/s3/names.ts'
 import { wrapAppSecret } from '../apps.ts'
-import { requireRoomForKey } from './access-keys.ts'
+import { changeKey, keyOf, requireRoomForKey } from './access-keys.ts'
 import type { IamOperation } from './call.ts'
+import { MAX_CHARS } from './managed-policies.ts'
 
 /**
  * The form of the ids of users, groups and roles. The cache of callers has these ids beside those of access keys. So a
@@ -50,6 +54,32 @@ export const createChosenKey: IamOperation = async (call) => {
   )
   // Another tenant has taken the id at the same time.
   if (!inserted) throw keyTaken(id)
+  return {}
+}
+
+/**
+ * Sets the policy (`PolicyDocument`) and the expiry (`Expiration`, in milliseconds since 1970) of a key. An empty value
+ * removes the limit, and a missing one leaves it as it is.
+ */
+export const limitKey: IamOperation = async (call) => {
+  const { user, id } = await keyOf(call)
+  const [document, expiration] = [call.optional('PolicyDocument'), call.optional('Expiration', /^\d{0,15}$/)]
+  const policy = document ? call.document('PolicyDocument', 'identity', MAX_CHARS) : null
+  const theKey = 'user_id = $1 AND client_id = $2'
+  if (policy !== null || expiration)
+    await call.client.query(
+      `UPDATE apps SET inactive = disabled, disabled = true WHERE ${theKey} AND inactive IS NULL`,
+      [user.id, id],
+    )
+  if (document !== undefined) await changeKey(call, user, id, `UPDATE apps SET policy = $3 WHERE ${theKey}`, policy)
+  if (expiration !== undefined)
+    await changeKey(
+      call,
+      user,
+      id,
+      `UPDATE apps SET expires_at = $3 WHERE ${theKey}`,
+      expiration ? new Date(Number(expiration)) : null,
+    )
   return {}
 }
 

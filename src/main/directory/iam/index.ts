@@ -25,7 +25,7 @@ import type { Guesses } from '../guesses.ts'
 import { accessKeyOperations } from './access-keys.ts'
 import { boundaryOperations } from './boundaries.ts'
 import { IamCall, type IamOperation } from './call.ts'
-import { createChosenKey } from './chosen-keys.ts'
+import { createChosenKey, limitKey } from './chosen-keys.ts'
 import { groupOperations } from './groups.ts'
 import { inlinePolicyOperations } from './inline-policies.ts'
 import { attachmentOperations } from './attachments.ts'
@@ -64,6 +64,8 @@ export const operations: ReadonlyMap<string, IamOperation> = new Map(
 /** The operations that only `runIamSteps` has. `needs` is the action whose permission each of them checks. */
 const OWN_STEPS: ReadonlyMap<string, { operation: IamOperation; needs: string }> = new Map([
   ['CreateAccessKey', { operation: createChosenKey, needs: 'CreateAccessKey' }],
+  // Without its limits, a key is as good as a new one.
+  ['LimitAccessKey', { operation: limitKey, needs: 'CreateAccessKey' }],
   ['SetUserStatus', { operation: setUserStatus, needs: 'UpdateAccessKey' }],
 ])
 

@@ -17,6 +17,9 @@ export interface User {
 export interface AccessKey {
   AccessKeyId: string
   Status: 'Active' | 'Inactive'
+  /** URL-encoded. */
+  PolicyDocument?: string
+  Expiration?: Date
 }
 
 export interface Policy {

@@ -1,12 +1,13 @@
 /**
  * `mc admin user svcacct` and `mc admin accesskey`. A service account of MinIO may do only what both its parent and its
- * own policy allow. An access key of IAM has no policy of its own. So there are two forms:
+ * own policy allow. There are two forms:
  *
  * - A service account of the root is an IAM user below SERVICE_ACCOUNTS. The root may do everything, so the policy of
  *   the service account alone decides.
- * - A service account of another user is a further access key of that user. It can have no policy and no expiry.
+ * - A service account of another user is a further access key of that user, which holds the policy and the expiry.
  */
 import { parseIsoDate } from '../../../shared/dates.ts'
+import { deniesFrom } from '../../access/identity.ts'
 import type { IamResult, IamStep } from '../../directory/contract.ts'
 import { makeAccessKey, makeSecretKey } from '../../directory/credentials.ts'
 import { MAX_INLINE_CHARS } from '../../directory/iam/inline-policies.ts'
@@ -78,8 +79,8 @@ export const serviceAccountRoutes: AdminRoutes = {
         if (accessKey === parent || (ofRoot && (await findUser(iam, UserName)) !== null))
           throw notAllowed(`The access key ${accessKey} is already taken.`)
         if (ofRoot) await iam('CreateUser', { UserName, Path: `${SERVICE_ACCOUNTS}${parent}/` })
-        await restrict(iam, account, { policy: policy ?? (ofRoot ? EVERYTHING : undefined), expiryMs })
         await iam('CreateAccessKey', { UserName, AccessKeyId, SecretAccessKey: secretKey, ServiceAccount: 'true' })
+        await restrict(iam, account, { policy: policy ?? EVERYTHING, expiryMs })
         if (Status !== 'Active') await iam('UpdateAccessKey', { UserName, AccessKeyId, Status })
       })
       return call.encryptedAnswer({ credentials: { accessKey, secretKey, expiration: new Date(expiryMs) } })
@@ -208,9 +209,9 @@ async function describe(
     return found === null ? null : decodeURIComponent(found['PolicyDocument'] as string)
   }
   const key = (keys ?? (await keysOf(iam, UserName))).find((one) => one.AccessKeyId === AccessKeyId)
-  const policy = (await inline(POLICY)) ?? EVERYTHING
+  const policy = (await inline(POLICY)) ?? (key?.PolicyDocument ? decodeURIComponent(key.PolicyDocument) : EVERYTHING)
   const expiry = /"aws:CurrentTime":\s*"([^"]+)"/.exec((await inline(EXPIRY)) ?? '')?.[1] ?? ''
-  const expiryMs = parseIsoDate(expiry)
+  const expiryMs = key?.Expiration?.getTime() ?? parseIsoDate(expiry)
   return {
     accessKey: AccessKeyId,
     parentUser: parent,
@@ -223,23 +224,22 @@ async function describe(
 
 async function restrict(
   iam: IamStep,
-  { UserName, parent }: ServiceAccount,
+  { AccessKeyId, UserName, parent }: ServiceAccount,
   { policy, expiryMs }: Restrictions,
 ): Promise<void> {
   if (UserName === parent) {
-    if (policy === undefined && (expiryMs ?? NO_EXPIRY_MS) === NO_EXPIRY_MS) return
-    throw notAllowed(
-      'Only a service account that the root user makes for itself can have a policy or an expiry. ' +
-        'Make such a service account, or add a user with this policy.',
-    )
+    await iam('LimitAccessKey', {
+      UserName,
+      AccessKeyId,
+      ...(policy !== undefined && { PolicyDocument: policy === EVERYTHING ? '' : policy }),
+      ...(expiryMs !== undefined && { Expiration: expiryMs === NO_EXPIRY_MS ? '' : String(expiryMs) }),
+    })
+    return
   }
   if (policy !== undefined) await iam('PutUserPolicy', { UserName, PolicyName: POLICY, PolicyDocument: policy })
   if (expiryMs === NO_EXPIRY_MS) await ifPresent(iam('DeleteUserPolicy', { UserName, PolicyName: EXPIRY }))
-  else if (expiryMs !== undefined) {
-    const Condition = { DateGreaterThanEquals: { 'aws:CurrentTime': new Date(expiryMs) } }
-    const PolicyDocument = documentOf({ Effect: 'Deny', Action: '*', Resource: '*', Condition })
-    await iam('PutUserPolicy', { UserName, PolicyName: EXPIRY, PolicyDocument })
-  }
+  else if (expiryMs !== undefined)
+    await iam('PutUserPolicy', { UserName, PolicyName: EXPIRY, PolicyDocument: documentOf(deniesFrom(expiryMs)) })
 }
 
 function restrictionsOf(body: Fields, policyField: string, expiryField: string): Restrictions {
