@@ -2,7 +2,7 @@
  * Small objects under storage classes, on one host. Needs root, and the blkio controller of cgroup v1.
  *
  *   node scripts/node24.mjs bench/classes.ts           SSDs alone, beside spinning disks with and without SSDs
- *   node scripts/node24.mjs bench/classes.ts --codes   4 + 2 beside 8 + 3, on twelve folders
+ *   node scripts/node24.mjs bench/classes.ts --codes   4 + 2 beside 8 + 2 and 8 + 3, on twelve folders
  *
  * --loads, --rounds, --seconds and --warm-up work as in main.ts.
  */
@@ -51,7 +51,7 @@ async function withCode(code: string): Promise<AnvilTarget> {
 }
 
 const contenders = options.codes
-  ? ['4+2', '8+3'].map((code) => contender(code, () => withCode(code)))
+  ? ['4+2', '8+2', '8+3'].map((code) => contender(code, () => withCode(code)))
   : [
       contender('SSDs', () => withKinds(SSDS, 0)),
       contender('disks with SSDs', mixed),

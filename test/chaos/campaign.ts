@@ -43,11 +43,8 @@ export interface CampaignOptions {
 
 const MIB = 1024 * 1024
 const SMALL_DRIVE_BYTES = 1536 * MIB
-/**
- * ANVIL_MEMORY_LIMIT of the test's nodes, and what docs/reference/settings.md says the process needs beside it; some
- * for the load of many at once.
- */
-const MEMORY_BOUND_BYTES = (64 + 320 + 64) * MIB
+/** ANVIL_MEMORY_LIMIT of the test's nodes, and what docs/reference/settings.md says the process needs beside it. */
+const MEMORY_BOUND_BYTES = (64 + 384) * MIB
 /** Faults at one time. */
 const MAX_FAULTS = 2
 /** Background work that waits for hours in production, at once. */

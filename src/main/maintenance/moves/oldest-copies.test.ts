@@ -16,6 +16,7 @@ const situation: Situation = {
   placeable: drives,
   known: new Map(drives.map((drive) => [drive.driveId, drive])),
   gone: new Set(),
+  full: [],
   lost: new Set(),
   drained: new Map(),
   code: { k: 4, m: 2 },
