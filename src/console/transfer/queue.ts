@@ -3,6 +3,8 @@
  * interrupted upload continues with the parts that the node already has, even in a new page, if the user chooses the
  * same file again. An existing object is replaced only if the user agrees.
  */
+import pLimit from 'p-limit'
+import { forEachOf } from '../../shared/concurrency/for-each.ts'
 import { pauseAfter, type Pauses } from '../../shared/backoff.ts'
 import { ONE_PIECE_BYTES, type Part, partsOf } from './parts.ts'
 
@@ -78,8 +80,7 @@ export class UploadQueue {
   #entries: Entry[] = []
   #lastId = 0
   #running = 0
-  #requests = 0
-  readonly #waiting: (() => void)[] = []
+  readonly #requests = pLimit(MAX_REQUESTS)
 
   constructor({
     transport,
@@ -236,19 +237,15 @@ export class UploadQueue {
         tell(part.number, known.size)
       } else missing.push(part)
     }
-    const sendSome = async (): Promise<void> => {
-      for (let part = missing.shift(); part !== undefined; part = missing.shift()) {
-        const { number, start, end } = part
-        etags[number - 1] = await this.#request(signal, () =>
-          this.#transport.putPart(entry, uploadId, number, file.slice(start, end), {
-            signal,
-            onSent: (bytes) => tell(number, bytes),
-          }),
-        )
-        tell(number, end - start)
-      }
-    }
-    await Promise.all(Array.from({ length: MAX_REQUESTS }, sendSome))
+    await forEachOf(missing, MAX_REQUESTS, async ({ number, start, end }) => {
+      etags[number - 1] = await this.#request(signal, () =>
+        this.#transport.putPart(entry, uploadId, number, file.slice(start, end), {
+          signal,
+          onSent: (bytes) => tell(number, bytes),
+        }),
+      )
+      tell(number, end - start)
+    })
     return { uploadId, etags }
   }
 
@@ -283,24 +280,17 @@ export class UploadQueue {
    */
   async #request<T>(signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     for (let tries = 1; ; tries++) {
-      await this.#slot()
       try {
-        signal.throwIfAborted()
-        return await run()
+        return await this.#requests(() => {
+          signal.throwIfAborted()
+          return run()
+        })
       } catch (error) {
         const status = statusOf(error)
         if (signal.aborted || tries >= MAX_TRIES || !(status === 0 || status >= 500) || status === 501) throw error
-      } finally {
-        this.#requests--
-        this.#waiting.shift()?.()
       }
       await this.#wait(pauseAfter(tries, RETRY_PAUSES))
     }
-  }
-
-  async #slot(): Promise<void> {
-    while (this.#requests >= MAX_REQUESTS) await new Promise<void>((resolve) => this.#waiting.push(resolve))
-    this.#requests++
   }
 }
 

@@ -1,8 +1,9 @@
 /** Loads the data of a page. The page first shows the data of the last visit, then the new data. */
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
+import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 
 const MAX_KEPT = 200
-const kept = new Map<string, unknown>()
+const kept = new BoundedMap<string, unknown>(MAX_KEPT)
 
 export interface Loaded<T> {
   value: T | undefined
@@ -78,9 +79,7 @@ export function useLoad<T>(key: string, load: (signal: AbortSignal) => Promise<T
 }
 
 function keep(key: string, value: unknown): void {
-  kept.delete(key)
   kept.set(key, value)
-  if (kept.size > MAX_KEPT) kept.delete(kept.keys().next().value!)
 }
 
 /** Clears the cache of `useLoad`, so that the next user who signs in does not see this user's data. */

@@ -6,7 +6,7 @@
  * - An expired value is loaded again. While the database is unreachable, the expired value is served.
  * - An invalidated value is never served. The result of a load that began before the invalidation is not cached.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { withTimeout } from '../../shared/concurrency/timeout.ts'
 
 export interface CacheOptions<V> {
   /**
@@ -118,21 +118,14 @@ export function createCache<V>({
   }
 
   const refresh = async (key: string, old: Entry<V>): Promise<V | null> => {
-    const wait = new AbortController()
     const loading = start(key, true)
-    loading.catch(() => {}) // after the timeout, nobody waits for this error
     try {
-      return await Promise.race([
-        loading,
-        sleep(REFRESH_WAIT_MS, undefined, { signal: wait.signal, ref: false }).then(() => Promise.reject(LATE)),
-      ])
+      return await withTimeout(REFRESH_WAIT_MS, loading, () => Promise.reject(LATE))
     } catch (error) {
       if (values.get(key) !== old || (error !== LATE && !isAway(error)))
         return error === LATE ? loading : Promise.reject(error)
       old.expiresMs = nowMs() + RETRY_AFTER_MS
       return old.value
-    } finally {
-      wait.abort()
     }
   }
 

@@ -1,6 +1,7 @@
 /** A node's small pool of connections to the global database. Every wait has a timeout (rule `postgres-away`). */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientBase, ClientConfig } from 'pg'
+import { withTimeout } from '../../shared/concurrency/timeout.ts'
 import { pauseAfter, type Pauses } from '../../shared/backoff.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import { DIRECTORY_CONNECTIONS, METADATA_WAIT_MS } from '../../shared/limits.ts'
@@ -138,18 +139,10 @@ function openLane(
 }
 
 /** Waits for `attempt`, but throws MetadataUnavailable at the deadline. The attempt itself is not cancelled. */
-async function inTime<T>(attempt: Promise<T>, deadlineMs: number): Promise<T> {
-  attempt.catch(() => {}) // after the deadline, nobody waits for this error
-  const done = new AbortController()
-  const late = sleep(Math.max(0, deadlineMs - Date.now()), undefined, { signal: done.signal }).then(() =>
-    Promise.reject(unavailable(new Error('no answer in time'))),
-  )
-  try {
-    return await Promise.race([attempt, late])
-  } finally {
-    done.abort()
-  }
-}
+const inTime = <T>(attempt: Promise<T>, deadlineMs: number): Promise<T> =>
+  withTimeout(deadlineMs - Date.now(), attempt, () => {
+    throw unavailable(new Error('no answer in time'))
+  })
 
 const unavailable = (cause: unknown): AnvilError =>
   new AnvilError('MetadataUnavailable', 'The directory is not available at this moment. Please try again.', { cause })

@@ -4,6 +4,7 @@
  * database for all nodes together.
  */
 import { hash } from 'node:crypto'
+import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 import type { GlobalPool } from './global-pool.ts'
 
 export interface Allowance {
@@ -25,12 +26,11 @@ const MOST_NAMES = 100_000
 
 export function attemptsInMemory(now: () => number = Date.now): AttemptCounter {
   /** For each name, the time when all its attempts are forgotten. The name that was counted last is at the end. */
-  const ends = new Map<string, number>()
+  const ends = new BoundedMap<string, number>(MOST_NAMES)
   const endOf = (name: string): number => Math.max(ends.get(name) ?? 0, now())
   const set = (name: string, endMs: number): void => {
     ends.delete(name)
     if (endMs > now()) ends.set(name, endMs)
-    if (ends.size > MOST_NAMES) ends.delete(ends.keys().next().value!)
   }
   return {
     take(name, { free, everyMs }) {

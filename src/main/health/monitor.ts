@@ -1,5 +1,5 @@
 /** Keeps the verdict of a running node up to date. README.md has the overview and the rules. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../shared/concurrency/timeout.ts'
 import type { NodeId } from '../../shared/ids.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
 import { Names } from '../../shared/text/names.ts'
@@ -118,8 +118,7 @@ export class HealthMonitor {
 
   /** Like `now`, but reads the database first, unless that is away or was read within `freshMs`. */
   async refresh(freshMs = FRESH_MS): Promise<HealthNow> {
-    if (hasDatabase(this.#facts()))
-      await Promise.race([this.#readAll(monotonicMs() - freshMs), sleep(REFRESH_TIMEOUT_MS, null, { ref: false })])
+    if (hasDatabase(this.#facts())) await waitAtMost(REFRESH_TIMEOUT_MS, this.#readAll(monotonicMs() - freshMs))
     return this.now()
   }
 

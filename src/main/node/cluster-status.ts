@@ -2,7 +2,7 @@
  * Builds the status of the cluster as this node sees it. It has two sources. The gossip protocol reports the nodes that
  * it knows ("members"), and their current state. The database adds all other registered nodes, and the drives.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../shared/concurrency/timeout.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import type { Names } from '../../shared/text/names.ts'
@@ -102,7 +102,7 @@ export function clusterStatusSource(input: ClusterStatusInput): () => Promise<Cl
       asking = null
     })
     try {
-      await Promise.race([asking, sleep(DATABASE_TIMEOUT_MS, undefined, { ref: false })])
+      await waitAtMost(DATABASE_TIMEOUT_MS, asking)
     } catch (error) {
       // The health checks say that the database is down or slow.
       if (metadata.health().state === 'ok' && !AnvilError.is(error, 'MetadataUnavailable')) throw error

@@ -3,7 +3,7 @@
  * (docs/operate/postgres.md). The global database lists them. In each of them, this node holds a lease, registers its
  * drives and runs background work. So if one database is down, only the work for that database waits.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../shared/concurrency/timeout.ts'
 import { databaseOf, type DeploymentId, type DriveId, type NodeId } from '../../shared/ids.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Damage } from '../../shared/native.ts'
@@ -76,10 +76,7 @@ export class FurtherDatabases {
   async start(): Promise<void> {
     this.#started = true
     await this.look()
-    await Promise.race([
-      Promise.all([...this.#parts.values()].map(({ begun }) => begun)),
-      sleep(START_WAIT_MS, undefined, { ref: false }),
-    ])
+    await waitAtMost(START_WAIT_MS, Promise.all([...this.#parts.values()].map(({ begun }) => begun)))
   }
 
   /**

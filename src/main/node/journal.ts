@@ -3,6 +3,7 @@
  * entries wait in memory, and keep the time at which they happened.
  */
 import { randomUUID } from 'node:crypto'
+import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 import type { NodeId } from '../../shared/ids.ts'
 import type { Happening, Journal } from '../../shared/journal.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -31,7 +32,7 @@ type Entry = Happening & { key: string; sinceMs: number }
 
 export class RegionJournal implements Journal {
   readonly #options: JournalOptions
-  readonly #notedKeys = new Set<string>()
+  readonly #notedKeys = new BoundedMap<string, true>(MAX_REMEMBERED_KEYS)
   #waiting: Entry[] = []
   #beingWritten: Entry[] = []
   #dropped = 0
@@ -47,8 +48,7 @@ export class RegionJournal implements Journal {
     const key = happening.once ?? randomUUID()
     if (this.#notedKeys.has(key)) return
     if (happening.once !== undefined) {
-      this.#notedKeys.add(key)
-      if (this.#notedKeys.size > MAX_REMEMBERED_KEYS) this.#notedKeys.delete(this.#notedKeys.values().next().value!)
+      this.#notedKeys.set(key, true)
     }
     this.#waiting.push({ ...happening, key, sinceMs: monotonicMs() })
     if (this.#waiting.length > (this.#options.most ?? 1000)) {

@@ -1,6 +1,6 @@
 /** Starts the thread that sends spans to the OpenTelemetry collector. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
+import { waitAtMost } from '../../shared/concurrency/timeout.ts'
 import type { Logger } from '../../shared/logger.ts'
 
 export interface SpanExporterData {
@@ -29,7 +29,7 @@ export function startSpanExporter(data: SpanExporterData, logger: Logger): SpanE
   return {
     async stop() {
       thread.postMessage('stop')
-      await Promise.race([ended, sleep(LAST_SPANS_MS, undefined, { ref: false })])
+      await waitAtMost(LAST_SPANS_MS, ended)
       await thread.terminate()
     },
   }

@@ -7,6 +7,7 @@
  */
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { BlobId, PgId } from '../../shared/ids.ts'
 import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, MIB, PLACEMENT_SLOTS } from '../../shared/limits.ts'
@@ -127,7 +128,7 @@ export class PlacementGroups {
   readonly #known = new Map<PgId, PlacementGroup>()
   readonly #loading = new Map<PgId, Promise<PlacementGroup>>()
   readonly #inUse = new Map<PgId, number>()
-  readonly #relocated = new Map<BlobId, PgId>()
+  readonly #relocated = new BoundedMap<BlobId, PgId>(MAX_RELOCATED)
 
   constructor(options: PlacementOptions) {
     this.#options = options
@@ -169,9 +170,7 @@ export class PlacementGroups {
 
   /** Caches the new group of a re-encoded blob, so that the next read does not try the old group first. */
   noteRelocation(blobId: BlobId, pgId: PgId): void {
-    this.#relocated.delete(blobId)
     this.#relocated.set(blobId, pgId)
-    if (this.#relocated.size > MAX_RELOCATED) this.#relocated.delete(this.#relocated.keys().next().value!)
   }
 
   /** Groups with an upload of this process. They must not be closed. */

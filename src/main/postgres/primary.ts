@@ -6,8 +6,8 @@
  * servers. When it finds a new primary, it closes all connections to the old one. Otherwise, each request on those
  * connections would wait for its timeout.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import pg from 'pg'
+import { waitAtMost } from '../../shared/concurrency/timeout.ts'
 import { AdminError } from '../../shared/admin-error.ts'
 
 export interface Server {
@@ -135,8 +135,7 @@ async function search(servers: readonly Server[], timelines: ReadonlyMap<string,
   const asPrimary = async (server: Server): Promise<Found> => {
     let primary = await firstAnswers.get(server)!
     while (primary === null) {
-      if ((await Promise.race([end.promise, sleep(ASK_AGAIN_MS, 'again', { ref: false })])) === 'end')
-        throw new NoPrimaryError('is a standby')
+      if ((await waitAtMost(ASK_AGAIN_MS, end.promise)) === 'end') throw new NoPrimaryError('is a standby')
       primary = await ask(server)
     }
     const { systemId, timeline } = primary

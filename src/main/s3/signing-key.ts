@@ -1,5 +1,6 @@
 /** The parts of SigV4 that the gateway and the S3 client share: signing keys, the string to sign, and the signature. */
 import { hash, timingSafeEqual } from 'node:crypto'
+import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 import { hmac } from '../../shared/hmac.ts'
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256'
@@ -9,7 +10,7 @@ const MAX_KEYS = 2048
 
 /** Caches signing keys. Deriving a key takes four HMACs, and the key stays valid for a whole day. */
 export class SigningKeys {
-  readonly #keys = new Map<string, Buffer>()
+  readonly #keys = new BoundedMap<string, Buffer>(MAX_KEYS)
 
   /** Returns the signing key, which has 32 bytes. `date` has the form YYYYMMDD. */
   key(secret: string, date: string, region: string, service = 's3'): Buffer {
@@ -18,7 +19,6 @@ export class SigningKeys {
     if (known !== undefined) return known
     const key = hmac(hmac(hmac(hmac(Buffer.from(`AWS4${secret}`), date), region), service), 'aws4_request')
     // Evict the oldest key, so that yesterday's keys go first.
-    if (this.#keys.size >= MAX_KEYS) this.#keys.delete(this.#keys.keys().next().value!)
     this.#keys.set(name, key)
     return key
   }

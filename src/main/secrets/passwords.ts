@@ -1,6 +1,7 @@
 /** Hashes and checks passwords with argon2id (RFC 9106), using the parameters that OWASP recommends. */
 import { argon2, randomBytes, timingSafeEqual, type Argon2Parameters } from 'node:crypto'
 import { promisify } from 'node:util'
+import pLimit from 'p-limit'
 import { AnvilError } from '../../shared/errors.ts'
 
 const COST = { memory: 19 * 1024, passes: 2, parallelism: 1 }
@@ -15,24 +16,15 @@ const MAX_CONCURRENT_HASHES = 2
 const MAX_WAITING = 50
 
 const derive = promisify(argon2)
-const waiting: (() => void)[] = []
-let running = 0
+const limit = pLimit(MAX_CONCURRENT_HASHES)
 
 /**
  * Computes an argon2id hash. If MAX_CONCURRENT_HASHES hashes are already running, it first waits in a queue.
  * @throws AnvilError SlowDown if too many are waiting
  */
 async function hashOf(parameters: Argon2Parameters): Promise<Buffer> {
-  if (running < MAX_CONCURRENT_HASHES) running++
-  else if (waiting.length >= MAX_WAITING) throw new AnvilError('SlowDown', 'too many passwords are being checked')
-  else await new Promise<void>((resolve) => waiting.push(resolve))
-  try {
-    return await derive('argon2id', parameters)
-  } finally {
-    const next = waiting.shift()
-    if (next === undefined) running--
-    else next()
-  }
+  if (limit.pendingCount >= MAX_WAITING) throw new AnvilError('SlowDown', 'too many passwords are being checked')
+  return limit(() => derive('argon2id', parameters))
 }
 
 /** Returns the text to store: `$argon2id$v=19$m=…,t=…,p=…$salt$hash`. @throws AnvilError SlowDown */

@@ -2,7 +2,7 @@
  * Runs background tasks. Each task has its own loop, which calls the task's `round` function and then pauses. A round
  * that fails is logged and retried later. It never stops the node.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../shared/concurrency/timeout.ts'
 import { BACKGROUND_END_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
@@ -125,10 +125,7 @@ export class BackgroundWork {
     this.#news.off('change', this.#wakeResting)
     this.#abort.abort()
     for (const entry of this.#running) entry.wake()
-    await Promise.race([
-      Promise.all(this.#running.map(({ loop }) => loop)),
-      sleep(BACKGROUND_END_MS, undefined, { ref: false }),
-    ])
+    await waitAtMost(BACKGROUND_END_MS, Promise.all(this.#running.map(({ loop }) => loop)))
   }
 
   async #loop(entry: Running): Promise<void> {

@@ -1,4 +1,5 @@
 /** Remembers which keys have failed, and when each may be retried. */
+import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 import { pauseAfter, type Pauses } from '../../shared/backoff.ts'
 
 const DEFAULT_PAUSES: Pauses = { firstMs: 5_000, longestMs: 10 * 60_000 }
@@ -10,7 +11,7 @@ const MAX_REMEMBERED = 100_000
 
 /** Keeps a separate back-off for each key. It reads no clock: the methods take the current time as an argument. */
 export class Backoff<Key> {
-  readonly #failures = new Map<Key, { count: number; dueMs: number }>()
+  readonly #failures = new BoundedMap<Key, { count: number; dueMs: number }>(MAX_REMEMBERED)
   readonly #pauses: Pauses
 
   constructor(pauses = DEFAULT_PAUSES) {
@@ -45,9 +46,7 @@ export class Backoff<Key> {
   /** Records a failure of the key, and starts its next back-off. Returns how many times in a row it has failed. */
   failed(key: Key, nowMs: number): number {
     const count = (this.#failures.get(key)?.count ?? 0) + 1
-    this.#failures.delete(key)
     this.#failures.set(key, { count, dueMs: nowMs + pauseAfter(count, this.#pauses) })
-    if (this.#failures.size > MAX_REMEMBERED) this.#failures.delete(this.#failures.keys().next().value as Key)
     return count
   }
 

@@ -1,6 +1,7 @@
 /** anvil cp, mv, sync, copy and mirror: finds out which files and objects go where, and moves them. */
 import { createReadStream, fstatSync, statSync, unlinkSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import pLimit from 'p-limit'
 import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { CHANGED_SOURCE } from '../../../shared/s3/move.ts'
@@ -18,7 +19,6 @@ import { EXIT_NOT_FOUND, EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
 import { folderPrefix, noObjectsIn, parsePlace, placeText, shown, type Place, type RemotePlace } from './place.ts'
 import { RemoteSource } from './remote-source.ts'
 import { inSession, withBar, type Session } from './session.ts'
-import { Slots } from './slots.ts'
 import { surplusFiles, surplusKeys } from './surplus.ts'
 import { isFileName, isStandardOutput, realPathOf, targetAt, within, writeInto } from './target.ts'
 import { uploadFile, uploadStream, type Transfer } from './upload.ts'
@@ -117,7 +117,7 @@ class Mover {
     this.#transfer = {
       client,
       reader: client.isEncrypted ? null : new ObjectReader(client),
-      pieces: new Slots(PIECES),
+      pieces: pLimit(PIECES),
       pieceCount: PIECES,
       moved: (bytes) => void (this.#bytes += bytes),
     }

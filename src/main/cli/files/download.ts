@@ -199,7 +199,7 @@ async function downloadPieces(transfer: Transfer, { from, size, etag }: Download
   const record = Buffer.alloc(RECORD_BYTES)
   const isResumed = fstatSync(file).size > size
   await forEachOf(Array(count).keys(), pieceCount, (index) =>
-    pieces.run(async () => {
+    pieces(async () => {
       const begin = index * PIECE_BYTES
       const bytes = bytesOf(index)
       if (

@@ -8,6 +8,7 @@ import { open, type FileHandle } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Readable } from 'node:stream'
+import type { LimitFunction } from 'p-limit'
 import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { contentTypeOf } from '../../../shared/s3/content-types.ts'
 import { MAX_PARTS, MIB } from '../../../shared/limits.ts'
@@ -19,7 +20,6 @@ import { FileCommandError, notS3, unconfirmed } from './outcome.ts'
 import type { RemotePlace } from './place.ts'
 import { S3Failure, type S3Client } from '../../s3/client.ts'
 import { RemoteUpload, type SentPart } from '../../s3/remote-upload.ts'
-import type { Slots } from './slots.ts'
 
 export const PIECE_BYTES = 8 * MIB
 /**
@@ -33,7 +33,7 @@ export interface Transfer {
   /** The fast HTTP client for downloads. It is null if the connection uses TLS, which that client does not support. */
   reader: ObjectReader | null
   /** Limits how many pieces of large files are in memory at once. */
-  pieces: Slots
+  pieces: LimitFunction
   pieceCount: number
   /** Called with the number of bytes that have just been transferred. */
   moved(bytes: number): void
@@ -75,7 +75,7 @@ async function uploadOnce(transfer: Transfer, path: string, to: RemotePlace, con
     const source = { file, path, found }
     if (found.size > PIECE_BYTES) await uploadParts(transfer, source, to, contentType)
     else
-      await transfer.pieces.run(async () => {
+      await transfer.pieces(async () => {
         const body = await readPiece(source, 0, found.size)
         if (hasGrown(found, fstatSync(file.fd)) && !body.equals(await readPiece(source, 0, found.size)))
           throw changedFile()
@@ -142,7 +142,7 @@ async function uploadParts(transfer: Transfer, source: OpenFile, to: RemotePlace
   const parts: Part[] = []
   try {
     await forEachOf(Array(Math.ceil(size / partBytes)).keys(), pieceCount, (index) =>
-      pieces.run(async () => {
+      pieces(async () => {
         const number = index + 1
         const body = await readPiece(source, index * partBytes, Math.min(partBytes, size - index * partBytes))
         const crc = crc32(body)
@@ -158,7 +158,7 @@ async function uploadParts(transfer: Transfer, source: OpenFile, to: RemotePlace
       }),
     )
     for (const { number, bytes, crc } of hasGrown(source.found, fstatSync(source.file.fd)) ? parts : []) {
-      const now = await pieces.run(async () => crc32(await readPiece(source, (number - 1) * partBytes, bytes)))
+      const now = await pieces(async () => crc32(await readPiece(source, (number - 1) * partBytes, bytes)))
       if (!now.equals(crc)) throw changedFile()
     }
     await completeUpload(client, to, upload, parts)
@@ -198,7 +198,7 @@ export async function uploadStream(
   }
   try {
     await forEachOf(numbered(), pieceCount, ({ number, body }) =>
-      pieces.run(async () => {
+      pieces(async () => {
         const crc = crc32(body)
         parts.push({ number, bytes: body.length, crc, etag: await uploadPart(client, upload, number, body, crc) })
         moved(body.length)

@@ -10,7 +10,7 @@
  */
 import { EventEmitter } from 'node:events'
 import { stat, statfs } from 'node:fs/promises'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { bytesOf } from '../../../shared/file-systems.ts'
 import { randomId, type DeploymentId, type DriveId, type NodeId } from '../../../shared/ids.ts'
 import { BACKGROUND_END_MS, DRIVES_SEEN_BY_ALL, GIB, MIB } from '../../../shared/limits.ts'
@@ -242,7 +242,7 @@ export class LocalDrives extends EventEmitter<{
     if (this.#timer !== null) clearInterval(this.#timer)
     this.#timer = null
     this.#outOfUsePolling?.stop()
-    await Promise.race([Promise.all(this.#checks.values()), sleep(BACKGROUND_END_MS, undefined, { ref: false })])
+    await waitAtMost(BACKGROUND_END_MS, Promise.all(this.#checks.values()))
     await Promise.all(this.all.filter(isOpen).map((drive) => this.#options.native.closeDrive(drive.driveId!)))
   }
 

@@ -1,4 +1,5 @@
 /** Spreads cluster events, such as "this bucket has changed", by gossip. Drops duplicates of received events. */
+import { BoundedMap } from '../../../shared/cache/bounded-map.ts'
 import type { ClusterEvent } from '../membership/contract.ts'
 import type { News } from './contract.ts'
 import type { Core } from './core.ts'
@@ -10,7 +11,7 @@ const MAX_SEEN = 16_384
 export class Events {
   private readonly core: Core
   private readonly process: string
-  private readonly seen = new Set<string>()
+  private readonly seen = new BoundedMap<string, true>(MAX_SEEN)
   private lastNumber = 0
 
   constructor(core: Core, process: string) {
@@ -26,8 +27,7 @@ export class Events {
     if (news.origin === this.core.selfId && news.process === this.process) return
     const name = `${news.origin}/${news.process}/${news.number}`
     if (this.seen.has(name)) return
-    this.seen.add(name)
-    if (this.seen.size > MAX_SEEN) this.seen.delete(this.seen.values().next().value!)
+    this.seen.set(name, true)
     this.core.output({ kind: 'event', from: news.origin, event: news.event })
     this.passOn(news)
   }

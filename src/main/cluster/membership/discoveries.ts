@@ -2,6 +2,7 @@
  * Limits how often this node dials addresses that mDNS has found. The limit is needed because mDNS repeats its
  * announcements, and because anybody on the network can announce addresses.
  */
+import { BoundedMap } from '../../../shared/cache/bounded-map.ts'
 
 /** The minimum time between two attempts to dial the same address. */
 const RETRY_MS = 30_000
@@ -11,7 +12,7 @@ const NEW_EVERY_MS = 10_000
 const MAX_REMEMBERED = 1024
 
 export class Discoveries {
-  #triedMs = new Map<string, number>()
+  #triedMs = new BoundedMap<string, number>(MAX_REMEMBERED)
   #window = { sinceMs: -Infinity, count: 0 }
 
   /** Whether to try this address now. */
@@ -20,7 +21,6 @@ export class Discoveries {
     if (tried !== undefined && nowMs - tried < RETRY_MS) return false
     if (nowMs - this.#window.sinceMs >= NEW_EVERY_MS) this.#window = { sinceMs: nowMs, count: 0 }
     if (this.#window.count++ >= MAX_NEW) return false
-    if (this.#triedMs.size >= MAX_REMEMBERED) this.#triedMs.clear()
     this.#triedMs.set(addr, nowMs)
     return true
   }

@@ -2,6 +2,7 @@
  * Keeps the reasons why peers are unreachable or were rejected, for `anvil cluster status`. Logs a line when a problem
  * appears, and when it is cleared.
  */
+import { BoundedMap } from '../../../shared/cache/bounded-map.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { PeerProblem } from './contract.ts'
 
@@ -29,7 +30,7 @@ interface Known extends PeerProblem {
 export class Problems {
   readonly #logger: Logger
   readonly #nowMs: () => number
-  #known = new Map<string, Known>()
+  #known = new BoundedMap<string, Known>(MAX_PROBLEMS)
   #lines = { sinceMs: 0, count: 0, suppressed: 0 }
 
   constructor(logger: Logger, nowMs: () => number = Date.now) {
@@ -57,7 +58,6 @@ export class Problems {
       known.text = text
       return
     }
-    if (this.#known.size >= MAX_PROBLEMS) this.#known.delete(this.#known.keys().next().value!)
     this.#known.set(key, { peer, kind, text, sinceMs: nowMs, seenMs: nowMs })
     this.#log(() => this.#logger.warn({ peer, problem: kind }, `peer ${peer}: ${text}`))
   }

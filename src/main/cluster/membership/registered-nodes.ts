@@ -4,6 +4,7 @@
  */
 import { EventEmitter } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import type { NodeRecord, MetadataPart } from '../../metadata/contract.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -86,8 +87,7 @@ export class RegisteredNodes extends EventEmitter<{ change: [nodeId: NodeId, reg
 
   /** Returns the reason why a node may not be a peer, or null if the node is allowed. */
   async refusal(nodeId: NodeId): Promise<PeerRefusal | null> {
-    if (!this.#known.has(nodeId))
-      await Promise.race([this.#lookUp(nodeId), sleep(REGISTRATION_TIMEOUT_MS, undefined, { ref: false })])
+    if (!this.#known.has(nodeId)) await waitAtMost(REGISTRATION_TIMEOUT_MS, this.#lookUp(nodeId))
     const known = this.#known.get(nodeId)
     if (known === true) return null
     if (known === false) return new PeerRefusal('removed', 'was removed from the cluster')

@@ -6,6 +6,7 @@ import { createPrivateKey, createPublicKey, sign, verify, type KeyObject } from 
 import { generateKeyPairFromSeed, privateKeyFromProtobuf } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey, peerIdFromString } from '@libp2p/peer-id'
 import type { PrivateKey } from '@libp2p/interface'
+import { BoundedMap } from '../../../shared/cache/bounded-map.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 
 /** The fixed DER prefixes that go before the 32 bytes of an Ed25519 seed or public key (RFC 8410). */
@@ -47,7 +48,7 @@ function identity(privateKey: PrivateKey, seed: Uint8Array): NodeIdentity {
   }
 }
 
-const publicKeys = new Map<string, KeyObject | null>()
+const publicKeys = new BoundedMap<string, KeyObject | null>(MAX_KNOWN_KEYS)
 
 /** Whether `signature` is a valid signature of `bytes` by the node `nodeId`. Returns false for a malformed node id. */
 export function signedBy(nodeId: string, bytes: Uint8Array, signature: Uint8Array): boolean {
@@ -61,7 +62,6 @@ export const isNodeId = (text: string): text is NodeId => publicKeyOf(text) !== 
 function publicKeyOf(nodeId: string): KeyObject | null {
   const known = publicKeys.get(nodeId)
   if (known !== undefined) return known
-  if (publicKeys.size >= MAX_KNOWN_KEYS) publicKeys.clear()
   const key = parsePublicKey(nodeId)
   publicKeys.set(nodeId, key)
   return key

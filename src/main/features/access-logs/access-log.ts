@@ -2,7 +2,7 @@
  * Buffers the lines of access logs in memory, and periodically writes them as objects into the target buckets. See
  * README.md.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import { DAY_MS } from '../../../shared/s3/lifecycle.ts'
@@ -63,7 +63,7 @@ export class BufferedAccessLog implements AccessLog {
   async close(): Promise<void> {
     clearInterval(this.#timer)
     this.#deliver(true)
-    await Promise.race([Promise.all(this.#lanes), sleep(BACKGROUND_END_MS, undefined, { ref: false })])
+    await waitAtMost(BACKGROUND_END_MS, Promise.all(this.#lanes))
     const lost = this.#waiting.lines
     if (lost > 0) this.#options.logger.warn({ lines: lost }, 'the last lines of access logs could not be written')
   }

@@ -1,4 +1,5 @@
 /** A PUT with `X-Amz-Meta-Snowball-Auto-Extract: true`: the body is a tar archive, and each entry becomes an object. */
+import { KeyedLimit } from '../../../shared/concurrency/keyed-limit.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import { REPLICA_HEADER } from '../../../shared/s3/names.ts'
 import { emptyAnswer } from '../../gateway/http/answer.ts'
@@ -27,7 +28,7 @@ export const putObjectExtract: Operation<'PutObjectExtract'> = {
     if (authentication.caller === null) await call.permissions.demand(withDetails(call.intent, does))
     const unpacking = new Unpacking(call, body)
     const sink = await call.store.stageBody(bucket.id, { ...body, requestId: call.tracedId }, (archive) =>
-      inTurn(bucket.tenantId, async () => {
+      turns.run(bucket.tenantId, async () => {
         await unpacking.check(archive)
         await unpacking.write(archive)
         return archive.etag
@@ -44,18 +45,4 @@ export const putObjectExtract: Operation<'PutObjectExtract'> = {
 
 /** How many archives of one tenant a thread unpacks at the same time. The others wait on the drives, not in memory. */
 const UNPACKED_TOGETHER = 4
-const turns = new Map<TenantId, { running: number; waiting: (() => void)[] }>()
-
-async function inTurn<Result>(tenantId: TenantId, work: () => Promise<Result>): Promise<Result> {
-  const turn = turns.get(tenantId) ?? { running: 0, waiting: [] }
-  turns.set(tenantId, turn)
-  if (turn.running < UNPACKED_TOGETHER) turn.running++
-  else await new Promise<void>((resolve) => turn.waiting.push(resolve))
-  try {
-    return await work()
-  } finally {
-    const next = turn.waiting.shift()
-    if (next !== undefined) next()
-    else if (--turn.running === 0) turns.delete(tenantId)
-  }
-}
+const turns = new KeyedLimit<TenantId>(UNPACKED_TOGETHER)

@@ -3,7 +3,7 @@
  * One node, the leader, lists the old store at the start and compares both stores at the end. All nodes copy objects,
  * each node its own share of the keys. The progress is saved in the database, so an import continues after a restart.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
 import { AnvilError } from '../../../shared/errors.ts'
@@ -126,7 +126,7 @@ export function bucketImports(options: BucketImportOptions): BackgroundTask {
         )
       }
       const runs = Promise.all(running.values())
-      if (running.size > 0) await Promise.race([runs, sleep(RETRY_MS, undefined, { ref: false })])
+      if (running.size > 0) await waitAtMost(RETRY_MS, runs)
       // On shutdown, the node waits only for this `round` call. So wait here until the running copies have ended.
       if (signal.aborted) await runs
       return running.size > 0

@@ -1,5 +1,5 @@
 /** The listening clients of one gateway. This file limits their number and their memory, and ends them at shutdown. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import {
   MAX_LISTENERS,
@@ -52,7 +52,7 @@ export class Listeners {
     this.#isClosed = true
     for (const stream of this.#streams.keys()) stream.end()
     const closed = Promise.all(this.#feeds.values().map((feed) => feed.close()))
-    await Promise.race([closed, sleep(CLOSE_MS, null, { ref: false })])
+    await waitAtMost(CLOSE_MS, closed)
   }
 
   /** While unread events take too much memory, ends the stream that has the most. */

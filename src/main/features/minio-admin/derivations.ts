@@ -9,20 +9,11 @@ export const MAX_DERIVATIONS_OF_TENANT = 16
 export class Derivations {
   readonly #ofTenants = new Turns()
   readonly #ofAll = new Turns()
-  readonly #pending = new Map<number, number>()
 
   /** @throws AnvilError SlowDown, and what `derive` throws */
   async run<T>(tenantId: number, derive: () => Promise<T>): Promise<T> {
-    const pending = this.#pending.get(tenantId) ?? 0
-    if (pending >= MAX_DERIVATIONS_OF_TENANT)
+    if (this.#ofTenants.callsOf(tenantId) >= MAX_DERIVATIONS_OF_TENANT)
       throw new AnvilError('SlowDown', 'too many admin requests of this account are waiting')
-    this.#pending.set(tenantId, pending + 1)
-    try {
-      return await this.#ofTenants.take(tenantId, () => this.#ofAll.take(0, derive))
-    } finally {
-      const left = this.#pending.get(tenantId)! - 1
-      if (left === 0) this.#pending.delete(tenantId)
-      else this.#pending.set(tenantId, left)
-    }
+    return this.#ofTenants.take(tenantId, () => this.#ofAll.take(0, derive))
   }
 }

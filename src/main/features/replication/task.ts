@@ -2,7 +2,7 @@
  * Replicates buckets to other stores (docs/internals/replication.md). Each destination has its own queue, so a slow
  * destination delays no other.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { formatAge, formatCount } from '../../../shared/amounts.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { destinationListener, usedDestinations } from '../../../shared/s3/replication.ts'
@@ -80,7 +80,7 @@ export function replication(
       for (const [id, { isRunning }] of queues)
         if (!isRunning && !wanted.some((one) => one.id === id)) queues.delete(id)
       const runs = Promise.all([...queues.values()].map(({ run }) => run))
-      await Promise.race([runs, sleep(LOOK_MS, undefined, { ref: false })])
+      await waitAtMost(LOOK_MS, runs)
       if (monotonicMs() - measuredMs > MEASURE_MS) {
         measuredMs = monotonicMs()
         lags = new Map(

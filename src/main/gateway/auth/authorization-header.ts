@@ -2,6 +2,7 @@
  * Parses the Authorization header of SigV4. Between the requests of one client, only the signature at the end of the
  * header changes. So the part before the signature is parsed once and cached.
  */
+import { BoundedMap } from '../../../shared/cache/bounded-map.ts'
 import { parseCredential } from '../../s3/credential.ts'
 import { SigningScope } from './signing-scope.ts'
 
@@ -28,7 +29,7 @@ interface Known extends Omit<AuthorizationHeader, 'signature'> {
   common: string
 }
 
-const known = new Map<string, Known>()
+const known = new BoundedMap<string, Known>(MAX_KNOWN)
 /** The cache entry that was used last. Comparing with it is faster than a lookup in the map `known`. */
 let last: Known | undefined
 
@@ -45,7 +46,6 @@ export function readAuthorization(text: string): AuthorizationHeader | string {
     const parsed = parse(text)
     if (typeof parsed === 'string' || !common.endsWith('Signature=')) return parsed
     rest = { common, scope: parsed.scope, signedHeaders: parsed.signedHeaders }
-    if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value!)
     known.set(common, rest)
   }
   last = rest

@@ -4,6 +4,7 @@
  * the connection open. If the operation then fails, the body is an <Error> document. S3 does the same, so SDKs check
  * for such errors.
  */
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { type Answer, XML_TYPE, xmlAnswer } from '../http/answer.ts'
 import { XML_DECLARATION } from '../../s3/xml/writer.ts'
 import type { Call } from './operation.ts'
@@ -15,14 +16,8 @@ export interface LateResult {
 }
 
 export async function answerWhenDone(call: Call, work: Promise<LateResult>): Promise<Answer> {
-  const { promise: late, resolve } = Promise.withResolvers<null>()
-  const timer = setTimeout(resolve, call.patienceMs, null)
-  try {
-    const result = await Promise.race([work, late])
-    if (result !== null) return xmlAnswer(result.document, result.headers)
-  } finally {
-    clearTimeout(timer)
-  }
+  const result = await waitAtMost(call.patienceMs, work)
+  if (result !== undefined) return xmlAnswer(result.document, result.headers)
   const rest = work.then(
     ({ document }) => document.slice(XML_DECLARATION.length),
     (error: unknown) => call.lateErrorXml(error),

@@ -2,6 +2,7 @@
  * Remembers the records of the mirrored write-ahead log (WAL) that cannot be read. Shard repair cannot rebuild
  * them, because they have no row. Instead, a new backup makes them unnecessary, and they are then removed.
  */
+import { BoundedMap } from '../../../shared/cache/bounded-map.ts'
 import { METADATA_GROUP, type DriveId } from '../../../shared/ids.ts'
 import type { Damage, Native } from '../../../shared/native.ts'
 import type { LogPlace } from '../../../shared/native/wal.ts'
@@ -11,17 +12,16 @@ import { withDriveTimeout } from './stored-backups.ts'
 const MAX_RECORDS = 10_000
 
 export class DamagedWal {
-  readonly #records = new Set<Damage>()
+  readonly #records = new BoundedMap<Damage, true>(MAX_RECORDS)
 
   /** Ignores damage to anything but the WAL. */
   add(damage: Damage): void {
     if (damage.pgId !== METADATA_GROUP) return
-    this.#records.add(damage)
-    if (this.#records.size > MAX_RECORDS) this.#records.delete(this.#records.values().next().value!)
+    this.#records.set(damage, true)
   }
 
   list(): Damage[] {
-    return [...this.#records]
+    return [...this.#records.keys()]
   }
 
   /** Call this only for records that the newest backup does not need. */

@@ -5,6 +5,7 @@
 import { pipeline } from 'node:stream/promises'
 import { Readable } from 'node:stream'
 import { createZstdDecompress, deflateRawSync, inflateRawSync } from 'node:zlib'
+import { within } from '../../../shared/concurrency/timeout.ts'
 import { SYSTEM_BUCKET, type BlobId, type DriveId } from '../../../shared/ids.ts'
 import type { Native, PgDefinition } from '../../../shared/native.ts'
 import type { WalPlace } from '../../../shared/native/wal.ts'
@@ -126,13 +127,8 @@ export const GAP_MARK = 'metadata-gap'
 const DRIVE_MS = 10_000
 
 /** Waits for `work`, but fails after DRIVE_MS, so that a hung drive does not block the caller. */
-export async function withDriveTimeout(work: Promise<void>): Promise<void> {
-  let timer: NodeJS.Timeout | undefined
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`the drive does not answer within ${DRIVE_MS / 1000} s`)), DRIVE_MS)
-  })
-  await Promise.race([work, late]).finally(() => clearTimeout(timer))
-}
+export const withDriveTimeout = (work: Promise<void>): Promise<void> =>
+  within(DRIVE_MS, work, `the drive does not answer within ${DRIVE_MS / 1000} s`)
 
 /**
  * Records on the drives that their copy of the WAL may lack commits from now on. That makes the node store a new

@@ -1,8 +1,8 @@
 /** Asks every node of the region the same question, and says which nodes do not answer and why. It needs no database. */
+import { within } from '../../../shared/concurrency/timeout.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Names } from '../../../shared/text/names.ts'
-import { within } from './within.ts'
 import type { Member } from '../../cluster/membership/contract.ts'
 import type { Transport } from '../../cluster/transport/contract.ts'
 import type { NodeRecord } from '../../metadata/contract.ts'

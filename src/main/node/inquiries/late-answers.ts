@@ -2,7 +2,7 @@
  * Keeps the calls that were not answered in time, so that the next caller gets their answers. An answer to the trace
  * has lines that the node has already forgotten, and a busy node is the one whose lines an operator wants.
  */
-import { within } from './within.ts'
+import { within } from '../../../shared/concurrency/timeout.ts'
 
 export class LateAnswers {
   readonly #calls = new Map<string, { answer: Promise<unknown>; expiry: NodeJS.Timeout }>()

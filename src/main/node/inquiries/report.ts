@@ -1,7 +1,7 @@
 /** Gathers what `anvil cluster report` writes. A part that fails or hangs is named, and the others go on. */
+import { within } from '../../../shared/concurrency/timeout.ts'
 import { DAY_MS } from '../../../shared/s3/lifecycle.ts'
 import { withoutUrlSecrets } from '../../../shared/s3/url-secrets.ts'
-import { within } from './within.ts'
 import { nextEvents } from '../../grpc/event-pages.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import type { AllNodes } from './all-nodes.ts'

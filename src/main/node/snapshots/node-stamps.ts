@@ -1,5 +1,6 @@
 /** Decides when this node's drives get new stamps of each database (rule `drive-stamps`). */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { Native } from '../../../shared/native.ts'
 import { DriveStamps, type DriveStampOptions } from '../../maintenance/collection/drive-stamps.ts'
@@ -128,5 +129,5 @@ export class NodeStamps {
 }
 
 async function withinWait(work: Promise<void>[]): Promise<void> {
-  await Promise.race([Promise.all(work), sleep(WAIT_MS, undefined, { ref: false })])
+  await waitAtMost(WAIT_MS, Promise.all(work))
 }

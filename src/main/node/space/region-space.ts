@@ -2,7 +2,7 @@
  * Explains what the drives of the region hold. The drives say how much there is, and the database says what it is. A
  * node collects the figures only while somebody asks it for them.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { layoutText, PLAIN_LAYOUT, STANDARD, STORAGE_CLASSES } from '../../../shared/s3/storage-classes.ts'
@@ -56,7 +56,7 @@ export class RegionSpace {
           this.#collectedMs = performance.now()
           this.#waiting = null
         })
-      this.#waiting = Promise.race([collecting, sleep(WAIT_MS, undefined, { ref: false })])
+      this.#waiting = waitAtMost(WAIT_MS, collecting)
     }
     await this.#waiting
     return this.#last

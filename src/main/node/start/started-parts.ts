@@ -1,5 +1,5 @@
 /** The running parts of a node. They stop in the reverse order of their start, also after a failed start. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { withTimeout } from '../../../shared/concurrency/timeout.ts'
 import type { Logger } from '../../../shared/logger.ts'
 
 /** How long each part may take to stop. */
@@ -25,11 +25,11 @@ export class StartedParts {
     const logger = this.#logger
     for (let part = started.pop(); part !== undefined; part = started.pop()) {
       const { name } = part
-      const late = sleep(STOP_TIMEOUT_MS, 'late', { ref: false })
       try {
         // Wait for each part for at most STOP_TIMEOUT_MS. Giving up is safe, because acknowledged data is already
         // durable. The databases stop last, and get no timeout here because they have their own.
-        if ((await Promise.race([part.stop(), ...(started.length > 0 ? [late] : [])])) === 'late')
+        const timeoutMs = started.length > 0 ? STOP_TIMEOUT_MS : Infinity
+        if ((await withTimeout(timeoutMs, Promise.resolve(part.stop()), () => 'late')) === 'late')
           logger.error({ part: name }, `${name} did not stop within ${STOP_TIMEOUT_MS / 1000} s, and is left behind`)
       } catch (error) {
         logger.error({ err: error, part: name }, `${name} did not stop cleanly`)

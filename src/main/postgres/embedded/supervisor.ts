@@ -1,6 +1,7 @@
 /** Starts, watches and stops the embedded Postgres. ../README.md has the overview. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client, type ClientConfig } from 'pg'
+import { waitAtMost } from '../../../shared/concurrency/timeout.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { postgresAccount, type Account } from './account.ts'
 import { ensureClusterFiles, writeConfiguration, writeStandbySetting } from './cluster-files.ts'
@@ -194,7 +195,7 @@ class Supervisor {
       } catch (error) {
         if (stopping.aborted) return
         this.#logger.error({ err: error }, 'the embedded Postgres could not be started again, trying once more')
-        await Promise.race([sleep(START_PAUSES.longestMs, undefined, { ref: false }), stop])
+        await waitAtMost(START_PAUSES.longestMs, stop)
       }
     }
   }

@@ -1,4 +1,5 @@
 /** Copies and moves objects and folders. The node copies the bytes; they do not pass through the browser. */
+import { forEachOf } from '../../../../shared/concurrency/for-each.ts'
 import { MAX_BLOB_BYTES } from '../../../../shared/limits.ts'
 import { keptSettings } from '../../../../shared/s3/copy-headers.ts'
 import { CHANGED_SOURCE, moveObject, type SeenWrite } from '../../../../shared/s3/move.ts'
@@ -47,13 +48,14 @@ export async function transfer(work: Work, asked: Transfer): Promise<void> {
   const items = asked.items.filter(
     ({ key, kind }) => !foldersOf(kind === 'folder' ? key.slice(0, -1) : key).some((folder) => folders.has(folder)),
   )
-  await eachAtOnce(
+  await forEachOf(
     items.filter(({ kind }) => kind !== 'folder'),
+    AT_ONCE,
     ({ key, size, newKey }) => run.take({ key, size }, newKey),
   )
   for (const { key, newKey } of items.filter(({ kind }) => kind === 'folder'))
     for await (const objects of objectsBelow(asked.from, key, work.signal))
-      await eachAtOnce(objects, (object) => run.take(object, newKey + object.key.slice(key.length)))
+      await forEachOf(objects, AT_ONCE, (object) => run.take(object, newKey + object.key.slice(key.length)))
 }
 
 /** The prefixes of a key that end with `/`. */
@@ -169,15 +171,3 @@ class TransferRun {
 
 const reasonOf = ({ code, message }: ApiError): string =>
   code === 'PreconditionFailed' ? 'It was changed in the meantime. Try again.' : message
-
-/** Runs `run` for a few items at a time. After an error, it waits for the running items and then throws. */
-async function eachAtOnce<T>(items: readonly T[], run: (item: T) => Promise<void>): Promise<void> {
-  let next = 0
-  const errors: unknown[] = []
-  const lane = async (): Promise<void> => {
-    while (next < items.length && errors.length === 0)
-      await run(items[next++]!).catch((error: unknown) => errors.push(error))
-  }
-  await Promise.all(Array.from({ length: AT_ONCE }, lane))
-  if (errors.length > 0) throw errors[0]
-}
