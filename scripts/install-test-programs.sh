@@ -44,12 +44,15 @@ fi
 if command -v micromamba >/dev/null && [ ! -x .cache/peers/garage/bin/garage ]; then
   micromamba create -y -q -p "$PWD/.cache/peers/garage" -c conda-forge garage=2.2.0 >/dev/null 2>&1 || echo 'Garage could not be installed'
 fi
-# MinIO's client and its SDK for Python, for the tests of what they need beyond S3.
+# MinIO's client and its SDKs, for the tests of what they need beyond S3.
 if command -v micromamba >/dev/null && [ ! -x .cache/mc/bin/mc ]; then
   micromamba create -y -q -p "$PWD/.cache/mc" -c conda-forge minio-client=2025.08.13.08.35.41 >/dev/null 2>&1 || echo 'mc could not be installed'
 fi
 if command -v python3 >/dev/null && ! .cache/minio-py/bin/python -c 'import minio' 2>/dev/null; then
   { python3 -m venv .cache/minio-py && .cache/minio-py/bin/pip install --quiet minio==7.2.20; } >/dev/null 2>&1 || { rm -rf .cache/minio-py; echo "MinIO's SDK for Python could not be installed"; }
+fi
+if [ ! -d .cache/minio-js/node_modules/minio ]; then
+  npm install --silent --no-audit --no-fund --ignore-scripts --prefix .cache/minio-js minio@8.0.7 >/dev/null 2>&1 || echo "MinIO's SDK for JavaScript could not be installed"
 fi
 # Hugging Face's clients, for the tests of models.
 if command -v micromamba >/dev/null && [ ! -x .cache/hub/bin/hf ]; then

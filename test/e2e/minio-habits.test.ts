@@ -6,48 +6,28 @@ import { after, before, describe, test } from 'node:test'
 import { AssumeRoleCommand, GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts'
 import { CreateAccessKeyCommand, IAMClient } from '@aws-sdk/client-iam'
 import * as s3 from '@aws-sdk/client-s3'
-import { MC, Program, withoutMc } from '../support/minio-clients.ts'
-import { NodeProcess } from '../support/node-process.ts'
-import { freePort } from '../support/ports.ts'
+import { type Pair, startPair, withoutMinio } from '../comparison/pair.ts'
+import { SDKS } from '../comparison/sdks.ts'
+import { MC, Program } from '../support/minio-clients.ts'
+import type { NodeProcess } from '../support/node-process.ts'
 import { until } from '../support/until.ts'
 
-const MINIO = join(import.meta.dirname, '../../.cache/peers/minio/bin/minio')
-const JAR = join(import.meta.dirname, '../../.cache/minio-java/minio-8.5.17-all.jar')
-const skip =
-  withoutMc || (![MINIO, JAR].every(existsSync) && 'MinIO or minio-java is not installed: npm run test:install')
+const JAR = SDKS.java.needs
+const skip = withoutMinio || (!existsSync(JAR) && 'minio-java is not installed: npm run test:install')
 
 describe('as in MinIO', { skip, timeout: 180_000 }, () => {
   let node: NodeProcess
-  let minio: Program
-  let minioUrl: string
+  let pair: Pair
 
   before(async () => {
-    const env = { ANVIL_CORS_ORIGINS: 'https://*.example.org', ANVIL_DUMMY_ROLES: 'true' }
-    node = await NodeProcess.started({ env: { ...env, ANVIL_LIFECYCLE_DAY_SECS: '1' } })
-    const [port, consolePort] = [await freePort(), await freePort()]
-    minioUrl = `http://127.0.0.1:${port}`
-    const addresses = ['--address', `127.0.0.1:${port}`, '--console-address', `127.0.0.1:${consolePort}`]
-    minio = new Program(MINIO, ['server', join(node.dir, 'minio'), ...addresses], {
-      HOME: node.dir,
-      MINIO_UPDATE: 'off',
-      MINIO_BROWSER: 'off',
-      MINIO_ROOT_USER: node.credentials.accessKeyId,
-      MINIO_ROOT_PASSWORD: node.credentials.secretAccessKey,
-      MINIO_API_CORS_ALLOW_ORIGIN: env.ANVIL_CORS_ORIGINS,
-      MINIO_KMS_SECRET_KEY: `test:${Buffer.alloc(32).toString('base64')}`,
-    })
-    const isReady = async () => (await fetch(`${minioUrl}/minio/health/cluster`)).ok
-    await until('MinIO is ready', isReady, { detail: () => minio.printed })
+    pair = await startPair({ ANVIL_CORS_ORIGINS: 'https://*.example.org', ANVIL_LIFECYCLE_DAY_SECS: '1' })
+    node = pair.node
   })
-  after(async () => {
-    minio?.[Symbol.dispose]()
-    await minio?.exit
-    await node?.dispose()
-  })
+  after(() => pair?.[Symbol.asyncDispose]())
 
   /** Returns what Anvil has answered, which must be what MinIO has answered. */
   async function same<T>(calls: (endpoint: string) => Promise<T>): Promise<T> {
-    const [theirs, ours] = await Promise.all([calls(minioUrl), calls(node.endpoint)])
+    const [theirs, ours] = await pair.both(({ endpoint }) => calls(endpoint))
     assert.deepEqual(ours, theirs)
     return ours
   }

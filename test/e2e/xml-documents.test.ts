@@ -82,7 +82,7 @@ it('elements of other stores are accepted if ignoring them does no harm, and are
   const withRule = (more: string): string => valid('PutBucketReplication').replace('</Rule>', `${more}</Rule>`)
   const expiring = (more: string): string => lifecycle('<Filter/>').replace('</Days>', `$&${more}`)
   const cases: [S3OperationName, string, number][] = [
-    ['PutBucketVersioning', versioning('<ExcludedPrefixes><Prefix>a</Prefix></ExcludedPrefixes>'.repeat(2)), 200],
+    ['PutBucketVersioning', versioning('<ExcludedPrefixes><Prefix>a</Prefix></ExcludedPrefixes>'.repeat(2)), 501],
     ['PutBucketVersioning', versioning('<ExcludeFolders>true</ExcludeFolders><MFADelete>Disabled</MFADelete>'), 200],
     ['PutBucketVersioning', versioning('<MFADelete>Enabled</MFADelete>'), 501],
     ['CompleteMultipartUpload', valid('CompleteMultipartUpload').replace('</Part>', part), 200],

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
+import * as minioTable from '../../scripts/generate-minio-table.ts'
 import { currentSchemas, freshSchemas } from '../../scripts/generate-s3-documents.ts'
 import { currentPage as currentErrors, errorsPage } from '../../scripts/generate-s3-errors.ts'
 import { currentPage, freshPage } from '../../scripts/generate-s3-table.ts'
@@ -18,6 +19,10 @@ test('docs/reference/s3-compatibility.md lists the operations as they are', () =
 
 test('docs/reference/s3-errors.md lists the errors as the tests expect them', () => {
   assert.equal(currentErrors(), errorsPage(), 'run `npm run generate:s3-errors`')
+})
+
+test('docs/use/minio.md lists the differences that the comparison knows', () => {
+  assert.equal(minioTable.currentPage(), minioTable.freshPage(), 'run `npm run generate:minio-table`')
 })
 
 test('the schemas of documents are those of the AWS SDK', () => {

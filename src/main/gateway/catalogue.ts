@@ -137,4 +137,23 @@ export const MINIO_OPERATIONS = {
   PutObjectExtract: 'PUT /bucket/key x-amz-meta-snowball-auto-extract=true',
 } as const
 
+/**
+ * Requests of MinIO's clients that Anvil answers with 501. Otherwise, they would be taken for the operation without a
+ * sub-resource, such as CreateBucket or DeleteBucket.
+ */
+export const MISSING_MINIO_REQUESTS = [
+  'GET /bucket?minio-inventory',
+  'PUT /bucket?minio-inventory',
+  'DELETE /bucket?minio-inventory',
+  'GET /bucket?qos',
+  'PUT /bucket?qos',
+  'GET /bucket?qos-metrics',
+  'GET /bucket?replication-check',
+  'GET /bucket?replication-metrics',
+  'PUT /bucket?replication-reset',
+  'PUT /bucket?replication-reset-cancel',
+  'GET /bucket?replication-reset-status',
+  'GET /bucket/key?lambdaArn=*',
+] as const
+
 export type OperationName = S3OperationName | keyof typeof MINIO_OPERATIONS

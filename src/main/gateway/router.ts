@@ -1,5 +1,5 @@
 /** Finds the operation for a request. The routing table is built once, from catalogue.ts and Anvil's operations. */
-import { MINIO_OPERATIONS, type OperationName, S3_OPERATIONS } from './catalogue.ts'
+import { MINIO_OPERATIONS, MISSING_MINIO_REQUESTS, type OperationName, S3_OPERATIONS } from './catalogue.ts'
 import { invalidArgument, notImplemented, S3Error } from '../s3/errors.ts'
 import type { RequestHeaders } from './http/headers.ts'
 import type { AnyOperation } from './operations/operation.ts'
@@ -51,6 +51,7 @@ export class Router {
       this.#add(request, byName.get(name as OperationName) ?? null, true)
     for (const [name, request] of Object.entries(MINIO_OPERATIONS))
       this.#add(request, byName.get(name as OperationName) ?? null, false)
+    for (const request of MISSING_MINIO_REQUESTS) this.#add(request, null, false)
   }
 
   /** Finds the operation of a request. It returns errors instead of throwing, so a bad signature is reported first. */

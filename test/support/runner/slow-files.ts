@@ -90,6 +90,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/e2e/metadata-restore.test.ts',
   'test/e2e/minio-admin.test.ts',
   'test/e2e/mirror-hosts.test.ts',
+  'test/e2e/minio-comparison.test.ts',
   'test/e2e/minio-habits.test.ts',
   'test/e2e/models-pinned-clients.test.ts',
   'test/e2e/models.test.ts',

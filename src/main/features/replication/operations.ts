@@ -13,6 +13,7 @@ import {
   notImplemented,
   S3Error,
 } from '../../s3/errors.ts'
+import { isMinioClient } from '../../gateway/request/minio-client.ts'
 import { emptyAnswer, xmlAnswer } from '../../gateway/http/answer.ts'
 import { parseTagSet } from '../../gateway/request/tags.ts'
 import { child, childText, type XmlElement } from '../../s3/xml/reader.ts'
@@ -69,7 +70,8 @@ export const deleteBucketReplication: Operation = {
   access: 's3:PutReplicationConfiguration',
   async run(call) {
     await call.store.setReplication(call.bucket, null)
-    return emptyAnswer(204)
+    // minio-go takes any other status than 200 for a failure.
+    return emptyAnswer(isMinioClient(call.headers) ? 200 : 204)
   },
 }
 

@@ -1,4 +1,5 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_CopyObject.html */
+import { isMinioClient } from '../request/minio-client.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { ObjectHead } from '../../metadata/contract.ts'
 import type { CopyObjectRequest, CopySource, PartCopyResult } from '../../objects/contract.ts'
@@ -113,6 +114,8 @@ function copy(call: Call, request: CopyObjectRequest): Promise<Answer> {
     call,
     work.then((result) => {
       const { document, headers: more = [] } = copyDocument('CopyObjectResult', source, result)
+      // minio-js reads the ETag from a header.
+      if (isMinioClient(call.headers)) more.push(['ETag', quoted(result.etag)])
       return {
         document,
         headers: [...newVersionHeader(result.versionId), ...expirationHeader(call, { key, ...result }), ...more],

@@ -4,7 +4,7 @@ import { trimBlanks } from '../../../shared/s3/blanks.ts'
 import type { BodySink, PutObjectResult } from '../../objects/contract.ts'
 import { authenticateForm, requiredField } from '../auth/form.ts'
 import { checkPolicy, type SizeRange } from '../auth/post-policy.ts'
-import { invalidArgument } from '../../s3/errors.ts'
+import { invalidArgument, notImplemented } from '../../s3/errors.ts'
 import { type Answer, emptyAnswer, xmlAnswer } from '../http/answer.ts'
 import { FormReader, malformedForm } from '../http/form.ts'
 import { isHeaderValue, RequestHeaders } from '../http/headers.ts'
@@ -21,6 +21,9 @@ import { quoted, urlOf } from './object-answer.ts'
 import type { Call, Operation } from './operation.ts'
 import { counted, parsePut, resultHeaders } from './put-object.ts'
 
+/** With this field, MinIO stores the file under several keys. */
+const FAN_OUT = 'x-minio-fanout-list'
+
 export const postObject: Operation = {
   name: 'PostObject',
   adds: 'object',
@@ -33,6 +36,7 @@ export const postObject: Operation = {
     if (form.fileName === null) throw malformedForm()
     const fields = expanded(form.fields, form.fileName)
     const authentication = await authenticateForm(fields, call.signatures)
+    if (fields.has(FAN_OUT)) throw notImplemented(`The field ${FAN_OUT}`)
     const policy = fields.get('policy')
     const size =
       policy === undefined

@@ -10,6 +10,7 @@ import { checksumHeaders } from '../request/checksum.ts'
 import { parseWriteCondition } from '../request/conditions.ts'
 import { encryptionHeaders } from '../request/encryption.ts'
 import { checkDigestOfLocked } from '../request/object-lock.ts'
+import { isMinioClient } from '../request/minio-client.ts'
 import { parseTaggingHeader } from '../request/tags.ts'
 import { parseWriteOffset } from '../request/write-offset.ts'
 import { changeOrigin, replicaOrigin } from './event-origin.ts'
@@ -49,7 +50,9 @@ export function parsePut(call: Call, body: BodySpec): { request: PutObjectReques
   const { bucket, key, headers, tracedId } = call
   const replica = replicaOf(call)
   const { object, settings } = parseNewObject(call, parseTaggingHeader(headers))
-  if (object.lock !== undefined || bucket.configuration.versioning?.defaultRetention === true) checkDigestOfLocked(body)
+  const isLocked = object.lock !== undefined || bucket.configuration.versioning?.defaultRetention === true
+  // MinIO asks for no digest, so its clients may send none.
+  if (isLocked && !isMinioClient(headers)) checkDigestOfLocked(body)
   const condition = parseWriteCondition(headers)
   const writeOffset = parseWriteOffset(headers, body)
   const { contentLength, awsChunked, expectSha256, expectMd5, checksum } = body

@@ -26,13 +26,12 @@ export type DocumentName = keyof typeof DOCUMENTS
 
 /**
  * XML elements that are not in AWS's model, but that some clients send. Most are extensions of MinIO. The key is
- * `parent/element`. Elements marked `always` are ignored. Elements marked `if off` switch on a deletion or a protection
- * that Anvil lacks. They are ignored if they are turned off (`isOff`), and otherwise the request is refused.
+ * `parent/element`. Elements marked `always` are ignored. Elements marked `if off` switch on something that Anvil
+ * lacks. They are ignored if they are turned off (`isOff`), and otherwise the request is refused.
  */
 const IGNORED = new Map<string, 'always' | 'if off'>([
-  // MinIO can exclude some objects from versioning. Ignoring that is safe: Anvil just keeps their versions, too.
-  ['VersioningConfiguration/ExcludedPrefixes', 'always'],
-  ['VersioningConfiguration/ExcludeFolders', 'always'],
+  ['VersioningConfiguration/ExcludedPrefixes', 'if off'],
+  ['VersioningConfiguration/ExcludeFolders', 'if off'],
   ['VersioningConfiguration/PurgeOnDelete', 'if off'],
   ['VersioningConfiguration/MFADelete', 'if off'],
   ['Rule/Compression', 'always'],

@@ -6,6 +6,7 @@ import { canonicalIdOf } from '../../../access/index.ts'
 import type { NewBucket } from '../../../directory/contract.ts'
 import type { Tags } from '../../../objects/contract.ts'
 import { accessDenied, invalidArgument, notImplemented, S3Error } from '../../../s3/errors.ts'
+import { isMinioClient } from '../../request/minio-client.ts'
 import { emptyAnswer, xmlAnswer } from '../../http/answer.ts'
 import { aclOfHeaders, HOW_TO_ALLOW_ACLS, parseAclHeaders } from '../../request/acl.ts'
 import { isUnnamedRegion, regionForClients, US_EAST_1 } from '../../../../shared/s3/region.ts'
@@ -98,10 +99,14 @@ function ownershipAndAcl(
 }
 
 /**
- * Whether CreateBucket succeeds although the caller already owns the bucket. S3 allows this only in us-east-1. The
- * result is false if the caller asks for Object Lock and the existing bucket lacks it.
+ * Whether CreateBucket succeeds although the caller already owns the bucket. S3 allows this only in us-east-1, and
+ * MinIO never. The result is false if the caller asks for Object Lock and the existing bucket lacks it.
  */
-async function mayBeMadeAgain({ directory, store, bucketName, region }: Call, objectLock: boolean): Promise<boolean> {
+async function mayBeMadeAgain(
+  { directory, store, bucketName, region, headers }: Call,
+  objectLock: boolean,
+): Promise<boolean> {
+  if (isMinioClient(headers)) return false
   const bucket = regionForClients(region) === US_EAST_1 ? await directory.bucket(bucketName) : null
   return bucket?.region === region && (!objectLock || (await store.of(bucket).bucketVersions(bucket)).objectLock)
 }
