@@ -51,7 +51,7 @@ RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-ins
 # A new named volume gets the owner and the mode of its folder. Every user may write there, because `--user` may name any user.
 RUN groupadd --gid 10001 anvil \
  && useradd --uid 10001 --gid anvil --home-dir /state --no-create-home --shell /usr/sbin/nologin anvil \
- && install -d -o anvil -g anvil -m 1777 /data /state
+ && install -d -o anvil -g anvil -m 1777 /data /state $(seq -f /data%.0f 16)
 COPY --from=builder /usr/local/bin/node /usr/local/bin/
 COPY --from=builder /usr/local/lib/libnss_wrapper.so /usr/local/lib/
 COPY --chmod=0755 docker/anvil docker/entrypoint /usr/local/bin/

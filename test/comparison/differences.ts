@@ -46,7 +46,7 @@ export const SECTIONS: Record<string, Difference[]> = {
       topic: '`server`',
       minio: 'takes several folders, `{1...4}` and URLs',
       anvil:
-        'takes no URLs: see [the tutorial](../install/cluster-tutorial.md). Each folder gets a [drive](../operate/drives.md), and the first one also the state. User 10001 must own them all',
+        'takes no URLs: see [the tutorial](../install/cluster-tutorial.md). Each folder gets a [drive](../operate/drives.md), and the first one also the state. New volumes at `/data1` to `/data16` work as they are; user 10001 must own other folders',
       why: 'nodes join by gossip',
     },
     {

@@ -111,6 +111,23 @@ export const containerAlone: Scenario = {
       await until('it has ended', async () => !(await instead.running()))
       assert.match(await instead.log(), /holds data of MinIO/)
     })
+    await step('`server /data{1...4}` makes a drive in each of four new volumes', async () => {
+      const env = { MINIO_ROOT_USER: CREDENTIALS.accessKeyId, MINIO_ROOT_PASSWORD: CREDENTIALS.secretAccessKey }
+      const volumes = ['/data1', '/data2', '/data3', '/data4']
+      const four = new AnvilContainer(
+        { ...settings, name: 'four', args: ['server', '/data{1...4}'], volumes, env },
+        owner,
+      )
+      after(() => four.dispose())
+      await startNode(four)
+      await four.anvil('mb', 'anvil://kept')
+      await four.remove()
+      await startNode(four)
+      assert.match((await four.anvil('ls')).stdout, /kept/)
+      const listed = (await four.anvil('admin', 'drive', 'list')).stdout
+      assert.deepEqual(listed.match(/\/data\d/g)?.toSorted(), volumes)
+      await four.remove()
+    })
     await step('with half of its settings it ends with a line for each that is missing', async () => {
       const half = new AnvilContainer(
         {
