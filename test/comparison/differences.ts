@@ -158,12 +158,13 @@ export const SECTIONS: Record<string, Difference[]> = {
       why: 'a lost condition would overwrite data',
     },
     {
-      topic: 'S3 Select, RestoreObject, fan-out uploads, prompts, annotations, UpdateObjectEncryption',
+      topic:
+        'S3 Select, files inside a ZIP, RestoreObject, fan-out uploads, prompts, annotations, UpdateObjectEncryption',
       minio: 'some work',
       anvil: '501 or 405',
       why: 'not built',
       seenAs:
-        /(select_?object_?content|mc sql|restoreObject|PutObjectFanOut|prompt_?object|Annotations?|UpdateObjectEncryption).*: \w+ ≠ (NotImplemented|MethodNotAllowed)$/i,
+        /(select_?object_?content|mc sql|restoreObject|PutObjectFanOut|prompt_?object|Annotations?|UpdateObjectEncryption).*: \w+ ≠ (NotImplemented|MethodNotAllowed)$|--zip .*: success ≠ (NotImplemented|failure)$/i,
     },
     {
       topic: "MinIO's inventories and QoS, and the metrics, check and resync of replication",
@@ -187,7 +188,8 @@ export const SECTIONS: Record<string, Difference[]> = {
       minio: 'an append overwrites the object; CORS rules get 501',
       anvil: 'work',
       why: 'as on AWS',
-      seenAs: /(append_?object|get_object: appended|BucketCors|mc cors set)/i,
+      seenAs:
+        /(SetBucketCors|mc cors set .*): NotImplemented ≠ success$|GetBucketCors \S+: nothing ≠|AppendObject: .*overwritten ≠ success$|append_object \.etag: "\w+" ≠ "\w+-2"$|appended \S+: ("more" ≠ "hellomore"|"binary\S+ ≠ "application\S+)$/,
     },
     {
       topic: 'deleting a locked version, or shortening its retention',
@@ -226,6 +228,12 @@ export const SECTIONS: Record<string, Difference[]> = {
       why: 'as on AWS',
       seenAs:
         /versions.* \.\d\.(size: 0|storage_?class: "STANDARD") ≠ nothing$|GetObjectAttributes \.ObjectParts|"a time" ≠ "0001-01-01T00:00:00Z"$/i,
+    },
+    {
+      topic: '`X-Minio-Source-Mtime` and `X-Minio-Source-Etag`',
+      minio: 'set the time and the ETag of an upload',
+      anvil: 'are ignored',
+      why: "a refusal would stop MinIO's replication to Anvil",
     },
     {
       topic: 'a prefix in the list of uploads',
@@ -283,7 +291,7 @@ export const SECTIONS: Record<string, Difference[]> = {
       minio: 'needs `s3:GetBucketPolicy`',
       anvil: 'needs `s3:GetBucketAcl` or `s3:GetObjectAcl`',
       why: 'as on AWS',
-      seenAs: /^\w+ policy, GET \S+\?acl: /i,
+      seenAs: /^\w+ policy, GET \S+\?acl: allowed ≠ denied/,
     },
     {
       topic: 'anonymous callers',
@@ -308,7 +316,7 @@ export const SECTIONS: Record<string, Difference[]> = {
       anvil: 'allows the request',
       why: 'as on AWS',
       seenAs:
-        /^\w+ policy, (DELETE \S+versionId=null|GET \S+\?(tagging&versionId=VERSION|attributes \S+)): denied ≠ allowed \[\{"Effect":"Allow"[^}]*(\}\})?\}\]$/i,
+        /^\w+ policy, (DELETE \S+versionId=null|GET \S+\?(tagging&versionId=VERSION|attributes \S+)): denied ≠ allowed (?!.*"Deny",("Principal":"\*",)?"Action")/,
     },
     {
       topic: '`s3:GetObjectVersion` in a Deny or in `NotAction`',
@@ -323,14 +331,28 @@ export const SECTIONS: Record<string, Difference[]> = {
       minio: "on a read, have the object's tags",
       anvil: 'have only the tags of the request',
       why: 'as on AWS',
-      seenAs: /^\w+ policy, (GET|HEAD) \/judged\/a\.txt.*s3:RequestObjectTag/i,
+      seenAs:
+        /^\w+ policy, (GET|HEAD) \/judged\/a\.txt.*(s3:RequestObjectTag\/team|s3:RequestObjectTagKeys)":\["\w+"\]\}\}\}/,
     },
     {
       topic: '`s3:ListAllMyBuckets` on single buckets',
       minio: 'has no effect',
       anvil: 'lists the names of those buckets',
       why: 'so users find their buckets',
-      seenAs: /^user policy, GET \/: denied ≠ allowed \[\{"Effect":"Allow"[^}]*(\}\})?\}\]$/,
+      seenAs: /^user policy, GET \/: denied ≠ allowed (?!.*"Allow"[^}]*:::\*")/,
+    },
+    {
+      topic: 'an Allow that covers `s3:GetObjectAcl` or `s3:GetBucketAcl`',
+      minio: 'has no effect without `s3:GetBucketPolicy`',
+      anvil: 'allows reading the ACL',
+      why: 'as on AWS',
+      seenAs: /^\w+ policy, GET \S+\?acl: denied ≠ allowed/,
+    },
+    {
+      topic: 'AssumeRole by a service account',
+      minio: 'is refused',
+      anvil: "gives a session within the account's policy and expiry",
+      why: 'it is an access key',
     },
     {
       topic: 'an anonymous PutObjectRetention',

@@ -44,6 +44,10 @@ mc diff in/dir s/mcb/tree
 mc ls s/mcb
 mc ls --recursive --summarize s/mcb/tree
 mc ls --incomplete s/mcb
+python3 -m zipfile -c a.zip in && mc cp a.zip s/mcb/a.zip > /dev/null
+mc ls --zip s/mcb/a.zip/
+mc cat --zip s/mcb/a.zip/in/a.txt
+mc rm s/mcb/a.zip
 mc tree --files s/mcb/tree
 mc du s/mcb
 mc find s/mcb --name '*.csv'

@@ -135,7 +135,8 @@ export async function comparePolicies(pair: Pair, seed: number, count: number): 
         result.compared++
         if (theirs[i] && ours![i]) result.allowed++
         if (theirs[i] === ours![i]) continue
-        const cause = JSON.stringify(await shrink(kind, statements, request, theirs[i]!))
+        // Without the braces of the variable, a pattern can find the end of a statement.
+ const cause = JSON.stringify(await shrink(kind, statements, request, theirs[i]!)).replaceAll('${aws:username}', '$username')
         const verdicts = theirs[i] ? 'allowed ≠ denied' : 'denied ≠ allowed'
         result.differences.push(`${kind} policy, ${nameOf(request)}: ${verdicts} ${cause}`)
       }

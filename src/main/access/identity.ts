@@ -27,14 +27,12 @@ export interface IdentityDescription extends PrincipalNames {
   sessionPolicies?: readonly string[]
   /** The policy of the access key. It must allow the request as well. */
   keyPolicy?: string
-  /** From this time on, everything is denied. */
-  expiresMs?: number | undefined
 }
 
 export interface Identity {
   principal: Principal
   policy: Policy
-  /** The session policies and the limits of the access key, combined into one. It is null if there are none. */
+  /** The session policies and the policy of the access key, combined into one. It is null if there are none. */
   session: Policy | null
   /** The permissions boundary, or null if there is none. */
   boundary: Policy | null
@@ -66,25 +64,11 @@ function policyOf({ grants, policies = [], root = false }: IdentityDescription):
 
 function limitsOf(caller: IdentityDescription): Policy | null {
   const { sessionPolicies = [] } = caller
-  const { keyPolicy, expiresMs = caller.expiresMs } = caller.base ?? caller
-  const limits = [
-    ...(sessionPolicies.length === 0 ? [] : [allOf(sessionPolicies.map(policyOfText))]),
-    ...(keyPolicy === undefined ? [] : [policyOfText(keyPolicy)]),
-    ...(expiresMs === undefined ? [] : [allowsUntil(expiresMs)]),
-  ]
-  return limits.length > 1 ? intersectionOf(limits) : (limits[0] ?? null)
+  const { keyPolicy } = caller.base ?? caller
+  const session = sessionPolicies.length === 0 ? null : allOf(sessionPolicies.map(policyOfText))
+  if (keyPolicy === undefined) return session
+  return session === null ? policyOfText(keyPolicy) : intersectionOf([session, policyOfText(keyPolicy)])
 }
-
-/** The statement that denies everything from this time on. */
-export const deniesFrom = (timeMs: number): object => ({
-  Effect: 'Deny',
-  Action: '*',
-  Resource: '*',
-  Condition: { DateGreaterThanEquals: { 'aws:CurrentTime': new Date(timeMs) } },
-})
-
-const allowsUntil = (timeMs: number): Policy =>
-  policyOfText(JSON.stringify({ Statement: [{ Effect: 'Allow', Action: '*', Resource: '*' }, deniesFrom(timeMs)] }))
 
 /** Combines policies. A request is allowed only if each of them allows it. */
 const intersectionOf = (policies: readonly Policy[]): Policy => ({

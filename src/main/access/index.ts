@@ -11,4 +11,4 @@ export { identityOf, type Identity, type IdentityDescription } from './identity.
 export { compilePolicy, type AccessRequest, parsePolicy, PolicyError, type Policy, type PolicyKind } from './policy.ts'
 export { checkNewPolicy, COMPILED_BYTES_PER_CHAR } from './policy.ts'
 export { invalidDates } from './policy-dates.ts'
-export { accountOf, canonicalIdOf, principalOf, userIdOf, type Principal } from './principal.ts'
+export { accountOf, isActive, canonicalIdOf, principalOf, userIdOf, type Principal } from './principal.ts'

@@ -27,6 +27,10 @@ export interface PrincipalNames {
   roleSession?: string
 }
 
+/** Whether credentials work at this time. */
+export const isActive = ({ disabled, expiresMs }: { disabled: boolean; expiresMs?: number }, nowMs: number): boolean =>
+  !disabled && (expiresMs === undefined || nowMs < expiresMs)
+
 export const accountOf = (tenantId: number): string => String(tenantId).padStart(12, '0')
 
 export const principalOf = ({ tenantId, name, path = '/', roleSession }: PrincipalNames): Principal => {

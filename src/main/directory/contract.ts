@@ -61,8 +61,8 @@ export interface Caller {
   sessionPolicies?: readonly string[]
   /** The policy that limits this access key, and the sessions that have its permissions. @default no limit */
   keyPolicy?: string
-  /** From this time on, the access key and all sessions that came from it may do nothing. @default never */
-  expiresMs?: number | undefined
+  /** When the access key and all sessions that came from it stop working. @default never */
+  expiresMs?: number
 }
 
 /** A bucket as listings show it. */

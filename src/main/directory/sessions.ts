@@ -168,10 +168,9 @@ function sessionOf(clientId: string, claims: Sealed, source: Caller | null, base
     secrets: [secretKey],
     sessionPolicies: policies,
     rateLimit: source?.rateLimit,
-    expiresMs: source?.expiresMs,
     mfaMs,
     ...(passwordMark === undefined ? { sourceKey, sourceMark } : { sourceKey: roleId, sourceMark: passwordMark }),
     ...(roleSession === '' ? {} : { roleSession }),
   }
-  return { origin, endsMs, binding, caller }
+  return { origin, endsMs: Math.min(endsMs, source?.expiresMs ?? Infinity), binding, caller }
 }

@@ -138,8 +138,8 @@ export const MINIO_OPERATIONS = {
 } as const
 
 /**
- * Requests of MinIO's clients that Anvil answers with 501. Otherwise, they would be taken for the operation without a
- * sub-resource, such as CreateBucket or DeleteBucket.
+ * Requests of MinIO's clients that Anvil answers with 501. Otherwise, they would be taken for another operation, such
+ * as CreateBucket or DeleteBucket.
  */
 export const MISSING_MINIO_REQUESTS = [
   'GET /bucket?minio-inventory',
@@ -154,6 +154,9 @@ export const MISSING_MINIO_REQUESTS = [
   'PUT /bucket?replication-reset-cancel',
   'GET /bucket?replication-reset-status',
   'GET /bucket/key?lambdaArn=*',
+  'GET /bucket?list-type=2 x-minio-extract=true',
+  'GET /bucket/key x-minio-extract=true',
+  'HEAD /bucket/key x-minio-extract=true',
 ] as const
 
 export type OperationName = S3OperationName | keyof typeof MINIO_OPERATIONS

@@ -2,6 +2,7 @@
 import { createHmac } from 'node:crypto'
 import { type ServerUnaryCall, status } from '@grpc/grpc-js'
 import type { Logger } from '../../shared/logger.ts'
+import { isActive } from '../access/index.ts'
 import type { Directory } from '../directory/contract.ts'
 import { narrowed } from '../gateway/auth/narrowed.ts'
 import { makeBearerToken } from '../s3/bearer-token.ts'
@@ -41,15 +42,15 @@ export function authService({
     if (clientId === '' || (!hasSecret && (challenge === '' || proof === ''))) {
       throw new RpcError(status.INVALID_ARGUMENT, 'client_id is needed, with challenge and proof or with client_secret')
     }
-    const caller = await directory.caller(clientId)
+    const found = await directory.caller(clientId)
+    const caller = found !== null && isActive(found, Date.now()) ? found : null
     // For an unknown or disabled access key, compare with a dummy secret. Otherwise the response time would reveal
     // whether the key exists.
-    const secrets = caller === null || caller.disabled ? [''] : caller.secrets
+    const secrets = caller?.secrets ?? ['']
     const isRight = (secret: string): boolean =>
       hasSecret ? sameText(clientSecret, secret) : sameText(proof, proofOf(secret, call.getPath(), clientId, challenge))
     const secretKey = secrets[secrets.map(isRight).indexOf(true)]
-    if (caller === null || caller.disabled || secretKey === undefined || !(hasSecret || challenges.use(challenge)))
-      throw notKnown()
+    if (caller === null || secretKey === undefined || !(hasSecret || challenges.use(challenge))) throw notKnown()
     if (policy !== '') narrowed(caller, policy)
     const options = { seconds: TOKEN_SECONDS, policy: policy === '' ? undefined : JSON.stringify(JSON.parse(policy)) }
     // If others can read the answer, the token gives no access to objects.

@@ -176,6 +176,7 @@ func presigned() {
 func objects() {
 	call("MakeBucket", b)
 	call("MakeBucket: locked", locked, minio.MakeBucketOptions{ObjectLocking: true})
+	call("MakeBucket: forced", b, minio.MakeBucketOptions{ForceCreate: true})
 	call("BucketExists", b)
 	call("GetBucketLocation", b)
 	report("ListBuckets", slices.DeleteFunc(must(client.ListBuckets(ctx)), func(one minio.BucketInfo) bool { return one.Name != b }), nil)

@@ -193,9 +193,19 @@ test("a user's service account may do what both the user and its own policy allo
   }
   aheadMs = 400_000
   t.after(() => (aheadMs = 0))
-  assert.deepEqual(await statuses(), [403, 403, 200])
+  assert.deepEqual(await statuses(), [403, 400, 200])
+  await assert.rejects(iam.as(keyOf('child'))('GetCallerIdentity', {}), /does not exist/)
   await edit({ newExpiration: '1970-01-01T00:00:00Z' })
   assert.deepEqual(await statuses(), [200, 200, 200])
+})
+
+test('disabling a service account needs no permission to make keys', async () => {
+  const as = await iam.user('revoker', 'iam:Get*', 'iam:UpdateAccessKey')
+  await addUser('careless')
+  await addAccount('leaked', { targetUser: 'careless', expiration: new Date(Date.now() + 300_000) })
+  const edit = (sealed: object) => outcome('POST update-service-account?accessKey=leaked', { as, sealed })
+  assert.equal(await edit({ newStatus: 'off' }), 'OK')
+  assert.equal(await edit({ newExpiration: '1970-01-01T00:00:00Z' }), 'AccessDenied')
 })
 
 test('nodes of earlier versions see a limited key as disabled, and can still disable it', async () => {

@@ -64,7 +64,7 @@ test('a rebalancing relieves drives that are full', async () => {
   const { metadata, groups } = rig
   const usual = stage.cluster('this process', [])
   const cluster = { ...usual, placeable: () => usual.placeable().filter(({ driveId }) => driveId === newcomer) }
-  await run(rebalancing({ metadata, groups, logger, cluster, delayMs: 0, beginAt: 0.2 }))
+  await run(rebalancing({ metadata, groups, logger, cluster, delayMs: 900_000, beginAt: 0.2 }))
   assert.notEqual(await metadata.dataMoves.rebalancing(), null)
   assert.ok((await movedMembers()) > 0)
   assert.ok((await stage.shardsOn(newcomer)).length > 0)

@@ -2,7 +2,7 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { AnvilError } from '../../../shared/errors.ts'
 import { markOfSecret } from '../../../shared/secret-mark.ts'
-import { accountOf } from '../../access/index.ts'
+import { isActive, accountOf } from '../../access/index.ts'
 import type { SessionOrigin } from '../../directory/contract.ts'
 import { browserToken, knownBrowser } from '../../directory/known-browsers.ts'
 import { makeCookie } from '../../directory/sessions.ts'
@@ -154,7 +154,8 @@ async function signInWithKey(
   const { directory, clientAddress } = call
   const caller = await directory.guesses.attempt({ address: clientAddress, user: null, browser: null }, async () => {
     const found = await directory.caller(accessKeyId)
-    const right = found !== null && !found.disabled && found.secrets.some((one) => isSame(one, secretAccessKey))
+    const right =
+      found !== null && isActive(found, Date.now()) && found.secrets.some((one) => isSame(one, secretAccessKey))
     return { isWrong: !right, result: right ? found : null }
   })
   if (caller === null) throw new Problem(403, 'WrongCredentials', 'The access key or its secret is wrong.')

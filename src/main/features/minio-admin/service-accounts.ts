@@ -7,7 +7,6 @@
  * - A service account of another user is a further access key of that user, which holds the policy and the expiry.
  */
 import { parseIsoDate } from '../../../shared/dates.ts'
-import { deniesFrom } from '../../access/identity.ts'
 import type { IamResult, IamStep } from '../../directory/contract.ts'
 import { makeAccessKey, makeSecretKey } from '../../directory/credentials.ts'
 import { MAX_INLINE_CHARS } from '../../directory/iam/inline-policies.ts'
@@ -227,6 +226,7 @@ async function restrict(
   { AccessKeyId, UserName, parent }: ServiceAccount,
   { policy, expiryMs }: Restrictions,
 ): Promise<void> {
+  if (policy === undefined && expiryMs === undefined) return
   if (UserName === parent) {
     await iam('LimitAccessKey', {
       UserName,
@@ -238,8 +238,11 @@ async function restrict(
   }
   if (policy !== undefined) await iam('PutUserPolicy', { UserName, PolicyName: POLICY, PolicyDocument: policy })
   if (expiryMs === NO_EXPIRY_MS) await ifPresent(iam('DeleteUserPolicy', { UserName, PolicyName: EXPIRY }))
-  else if (expiryMs !== undefined)
-    await iam('PutUserPolicy', { UserName, PolicyName: EXPIRY, PolicyDocument: documentOf(deniesFrom(expiryMs)) })
+  else if (expiryMs !== undefined) {
+    const Condition = { DateGreaterThanEquals: { 'aws:CurrentTime': new Date(expiryMs) } }
+    const PolicyDocument = documentOf({ Effect: 'Deny', Action: '*', Resource: '*', Condition })
+    await iam('PutUserPolicy', { UserName, PolicyName: EXPIRY, PolicyDocument })
+  }
 }
 
 function restrictionsOf(body: Fields, policyField: string, expiryField: string): Restrictions {

@@ -1,5 +1,6 @@
 /** Authenticates a running request again, because its user may have been changed, disabled or deleted. */
 import { markOfSecret } from '../../../shared/secret-mark.ts'
+import { isActive } from '../../access/index.ts'
 import type { Caller } from '../../directory/contract.ts'
 import { accessDenied } from '../../s3/errors.ts'
 import type { Call } from '../operations/operation.ts'
@@ -52,10 +53,10 @@ export function signaturesNow({
 }
 
 /** Looks up the caller of a cookie or a bearer token, which `authenticate` takes as it was. */
-async function reloaded(caller: Caller, { directory }: AuthenticateContext): Promise<Caller> {
+async function reloaded(caller: Caller, { directory, nowMs }: AuthenticateContext): Promise<Caller> {
   const working = async (id: string, marks: readonly string[]): Promise<Caller> => {
     const found = await directory.caller(id)
-    if (found === null || found.disabled) throw accessDenied()
+    if (found === null || !isActive(found, nowMs)) throw accessDenied()
     if (marks.length > 0 && !marksOf(found).some((mark) => marks.includes(mark))) throw accessDenied()
     return found
   }

@@ -8,6 +8,7 @@ import { parseAmzDate } from '../../../shared/dates.ts'
 import { MAX_CLOCK_SKEW_MS, MAX_PRESIGN_SECONDS } from '../../../shared/limits.ts'
 import { loadNative } from '../../../shared/load-native.ts'
 import type { MaybePromise } from '../../../shared/maybe-promise.ts'
+import { isActive } from '../../access/index.ts'
 import type { Caller, Directory } from '../../directory/contract.ts'
 import { accessDenied, invalidArgument, invalidRequest, S3Error, type S3ErrorOptions } from '../../s3/errors.ts'
 import type { RequestHead } from '../http/exchange.ts'
@@ -279,7 +280,7 @@ export function callerOf(
 ): MaybePromise<Caller> {
   if (token !== undefined) return callerOfSession(accessKeyId, token, context)
   const caller = context.directory.cachedCaller(accessKeyId)
-  return caller === undefined ? loadCaller(accessKeyId, context) : usable(caller, accessKeyId)
+  return caller === undefined ? loadCaller(accessKeyId, context) : usable(caller, accessKeyId, context)
 }
 
 async function callerOfSession(accessKeyId: string, token: string, context: AuthenticateContext): Promise<Caller> {
@@ -289,13 +290,13 @@ async function callerOfSession(accessKeyId: string, token: string, context: Auth
   return session.caller
 }
 
-const loadCaller = async (accessKeyId: string, { directory }: AuthenticateContext): Promise<Caller> =>
-  usable(await directory.caller(accessKeyId), accessKeyId)
+const loadCaller = async (accessKeyId: string, context: AuthenticateContext): Promise<Caller> =>
+  usable(await context.directory.caller(accessKeyId), accessKeyId, context)
 
-function usable(caller: Caller | null, accessKeyId: string): Caller {
+function usable(caller: Caller | null, accessKeyId: string, { nowMs }: AuthenticateContext): Caller {
   // The lookup of an access key id also finds a role with that id. A role has no secret keys and cannot sign requests,
   // so refuse its id like an unknown access key.
-  if (caller !== null && !caller.disabled && caller.secrets.length > 0) return caller
+  if (caller !== null && isActive(caller, nowMs) && caller.secrets.length > 0) return caller
   throw new S3Error('InvalidAccessKeyId', 403, 'The AWS Access Key Id you provided does not exist in our records.', {
     elements: [['AWSAccessKeyId', accessKeyId]],
   })

@@ -17,6 +17,7 @@ const situation: Situation = {
   known: new Map(drives.map((drive) => [drive.driveId, drive])),
   gone: new Set(),
   full: [],
+  isDriveAway: false,
   lost: new Set(),
   drained: new Map(),
   code: { k: 4, m: 2 },

@@ -42,7 +42,7 @@ export async function balanceWaits(
   metadata: MetadataPart<{ repairs: 'list' }>,
   lostData: LostData,
 ): Promise<string> {
-  if (!situation.whole) return 'drives that are away'
+  if (situation.isDriveAway) return 'drives that are away'
   if ((await metadata.repairs.list(1, null)).length > 0 || (await lostData.isLeft(situation))) return 'repair'
   return [...situation.drained.values()].some(({ state }) => state === 'emptying') ? 'drains' : ''
 }

@@ -17,6 +17,8 @@ export interface Situation extends DriveSituation {
   drained: DriveStates['drained']
   /** The drives that are in use and can be read, but take no new shards. */
   full: readonly PlacementDrive[]
+  /** Whether a drive that is expected back cannot be read. */
+  isDriveAway: boolean
 }
 
 export class DriveSituations {
@@ -66,6 +68,7 @@ export class DriveSituations {
       gone: new Set([...look.gone].filter((driveId) => !placeable.has(driveId))),
       lost: look.lost,
       full: look.known.filter(isFull),
+      isDriveAway: expected.some((drive) => !placeable.has(drive.driveId) && !isFull(drive)),
       // A drive may still take shards for a moment after its drain begins. It counts as drained once it has stopped.
       drained: new Map([...look.drained].filter(([driveId]) => !placeable.has(driveId))),
       code: now.plain.plan,

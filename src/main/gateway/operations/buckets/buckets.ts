@@ -100,13 +100,13 @@ function ownershipAndAcl(
 
 /**
  * Whether CreateBucket succeeds although the caller already owns the bucket. S3 allows this only in us-east-1, and
- * MinIO never. The result is false if the caller asks for Object Lock and the existing bucket lacks it.
+ * MinIO only on request. The result is false if the caller asks for Object Lock and the existing bucket lacks it.
  */
 async function mayBeMadeAgain(
   { directory, store, bucketName, region, headers }: Call,
   objectLock: boolean,
 ): Promise<boolean> {
-  if (isMinioClient(headers)) return false
+  if (isMinioClient(headers) && headers.get('x-minio-force-create') !== 'true') return false
   const bucket = regionForClients(region) === US_EAST_1 ? await directory.bucket(bucketName) : null
   return bucket?.region === region && (!objectLock || (await store.of(bucket).bucketVersions(bucket)).objectLock)
 }
