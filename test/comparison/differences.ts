@@ -287,6 +287,13 @@ export const SECTIONS: Record<string, Difference[]> = {
       seenAs: /^\w+ policy, GET \/judged\/missing: allowed ≠ denied/i,
     },
     {
+      topic: '`s3:GetObject` in `NotAction`',
+      minio: 'still allows `s3:GetObjectAttributes`',
+      anvil: 'withholds it, too',
+      why: 'it is a part of that action',
+      seenAs: /^\w+ policy, GET \S+\?attributes \S+: allowed ≠ denied .*"NotAction"/,
+    },
+    {
       topic: 'reading an ACL',
       minio: 'needs `s3:GetBucketPolicy`',
       anvil: 'needs `s3:GetBucketAcl` or `s3:GetObjectAcl`',
@@ -312,7 +319,7 @@ export const SECTIONS: Record<string, Difference[]> = {
     {
       topic:
         'an Allow of only `s3:DeleteObjectVersion`, `s3:GetObjectVersionTagging` or `s3:GetObjectAttributes`, and `s3:GetObject` for attributes',
-      minio: 'has no effect without a second action',
+      minio: 'has no effect unless the action for the whole object is allowed, too',
       anvil: 'allows the request',
       why: 'as on AWS',
       seenAs:
@@ -353,6 +360,13 @@ export const SECTIONS: Record<string, Difference[]> = {
       minio: 'is refused',
       anvil: "gives a session within the account's policy and expiry",
       why: 'it is an access key',
+    },
+    {
+      topic: 'conditions on tags, in a copy',
+      minio: 'see no tags of the source',
+      anvil: 'see them',
+      why: 'the copy gets these tags',
+      seenAs: /^\w+ policy, PUT \S+ x-amz-copy-source: denied ≠ allowed .*ObjectTag/,
     },
     {
       topic: 'an anonymous PutObjectRetention',

@@ -136,7 +136,10 @@ export async function comparePolicies(pair: Pair, seed: number, count: number): 
         if (theirs[i] && ours![i]) result.allowed++
         if (theirs[i] === ours![i]) continue
         // Without the braces of the variable, a pattern can find the end of a statement.
- const cause = JSON.stringify(await shrink(kind, statements, request, theirs[i]!)).replaceAll('${aws:username}', '$username')
+        const cause = JSON.stringify(await shrink(kind, statements, request, theirs[i]!)).replaceAll(
+          '${aws:username}',
+          '$username',
+        )
         const verdicts = theirs[i] ? 'allowed ≠ denied' : 'denied ≠ allowed'
         result.differences.push(`${kind} policy, ${nameOf(request)}: ${verdicts} ${cause}`)
       }
