@@ -10,6 +10,7 @@ import { type Pair, startPair, withoutMinio } from '../comparison/pair.ts'
 import { SDKS } from '../comparison/sdks.ts'
 import { MC, Program } from '../support/minio-clients.ts'
 import type { NodeProcess } from '../support/node-process.ts'
+import { signedRequest } from '../support/raw-http.ts'
 import { until } from '../support/until.ts'
 
 const JAR = SDKS.java.needs
@@ -132,6 +133,15 @@ describe('as in MinIO', { skip, timeout: 180_000 }, () => {
     await mc(node.endpoint, 'mb s/forced')
     await node.s3().send(new s3.PutObjectCommand({ Bucket: 'forced', Key: 'user7/a', Body: 'a' }))
     await assert.rejects(mc(node.endpoint, 'rm --purge --force s/forced/user7/'), /x-minio-force-delete/)
+  })
+
+  test("requests for MinIO's extensions are not taken for CreateBucket or DeleteBucket", async () => {
+    await mc(node.endpoint, 'mb s/empty')
+    const statusOf = async (method: string, path: string, query = {}) =>
+      (await signedRequest(node.port, node.credentials, { method, path, query })).status
+    assert.equal(await statusOf('DELETE', '/empty', { 'minio-inventory': '', id: 'list' }), 501)
+    assert.equal(await statusOf('PUT', '/unmade', { qos: '' }), 501)
+    assert.deepEqual([await statusOf('HEAD', '/empty'), await statusOf('HEAD', '/unmade')], [200, 404])
   })
 
   test('a session without a role cannot use IAM or renew itself, and a missing role is no made-up one', async () => {
