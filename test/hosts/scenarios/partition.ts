@@ -140,7 +140,10 @@ export const partition = (runtime: Runtime): Scenario => ({
         await until(
           'the groups of the halves are sealed',
           async () =>
-            (await count(journal, 'SELECT count(*)::int AS n FROM placement_groups WHERE state = 0 AND k = 1')) === 0,
+            (await count(
+              journal,
+              'SELECT count(*)::int AS n FROM placement_groups WHERE state = 0 AND k = 1 AND NOT full_copies',
+            )) === 0,
           { timeoutMs: PATIENCE_MS, everyMs: 500 },
         )
         for (const one of nodes) await objects.put(one, `healed-${one.name}`)

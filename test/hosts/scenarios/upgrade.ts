@@ -116,5 +116,5 @@ async function migrate(stage: Stage, runtime: Runtime, { settings }: AnvilNode):
   const command = runtime.node(stage, { ...settings, name: 'migrate', args: ['admin', 'migrate'], volumes: [] })
   await command.launch()
   await until('the migration has ended', async () => !(await command.running()), { timeoutMs: PATIENCE_MS })
-  assert.match(await command.log(), /regional database: applied .*0037_health/)
+  assert.match(await command.log(), /regional database: applied .*0039_storage_classes/)
 }
