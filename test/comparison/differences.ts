@@ -117,7 +117,7 @@ export const SECTIONS: Record<string, Difference[]> = {
       minio: 'allowed, or as MINIO_API_CORS_ALLOW_ORIGIN says',
       anvil:
         "the same with MinIO's variables or command, or with ANVIL_CORS_ORIGINS. An origin has at most one `*`. A page cannot list the buckets",
-      why: 'as on AWS',
+      why: 'buckets are closed to pages by default',
     },
     {
       topic: 'AssumeRole',
@@ -305,7 +305,7 @@ export const SECTIONS: Record<string, Difference[]> = {
       minio:
         "may make buckets, read a bucket's policy, upload in parts and use DeleteObjects, if the policy allows that",
       anvil: 'may not',
-      why: 'as on AWS',
+      why: 'these requests need a signature',
       seenAs: /^bucket policy, (PUT \/judged|GET \/judged\?policy|POST \S+): allowed ≠ denied/i,
     },
     {
