@@ -23,6 +23,8 @@ before(async () => {
   writeFileSync(join(node.dir, 'home.json'), JSON.stringify({ Version: '2012-10-17', Statement }))
   const objects = { Statement: [{ ...Statement[0], Resource: ['arn:aws:s3:::homes/*'] }] }
   writeFileSync(join(node.dir, 'objects.json'), JSON.stringify(objects))
+  const reads = { Statement: [{ ...objects.Statement[0], Action: ['s3:GetObject'] }] }
+  writeFileSync(join(node.dir, 'reads.json'), JSON.stringify(reads))
 })
 after(() => node?.dispose())
 
@@ -130,9 +132,9 @@ test('mc makes service accounts with chosen keys', { skip: withoutMc }, async ()
   assert.match(await mc('admin user svcacct list m ann'), /of-ann +\| no-expiry/)
   assert.match(await mc('admin user svcacct info m of-ann'), /ParentUser: ann[^]*Expiration: no-expiry/)
   await fails(`admin user svcacct add m ann ${keys('of-ann')}`, /already taken/)
-  await mc(`admin user svcacct add m ann ${keys('anns-job')} --policy home.json --expiry 2099-01-01`)
-  assert.deepEqual(await statusesOf('anns-job'), [403, 403])
-  assert.deepEqual(await statusesOf('anns-job', 'ann/file'), [200, 200])
+  await mc(`admin user svcacct add m ann ${keys('anns-job')} --policy reads.json --expiry 2099-01-01`)
+  assert.deepEqual(await statusesOf('anns-job'), [403, 200])
+  assert.deepEqual(await statusesOf('anns-job', 'narrow/file'), [403, 403])
   assert.match(await mc('admin user svcacct info m anns-job'), /Policy: embedded[^]*Expiration: .* from now/)
   await mc('admin user svcacct rm m full')
   assert.deepEqual(await statusesOf('full'), [403, 403])

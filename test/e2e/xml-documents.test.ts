@@ -83,7 +83,8 @@ it('elements of other stores are accepted if ignoring them does no harm, and are
   const expiring = (more: string): string => lifecycle('<Filter/>').replace('</Days>', `$&${more}`)
   const cases: [S3OperationName, string, number][] = [
     ['PutBucketVersioning', versioning('<ExcludedPrefixes><Prefix>a</Prefix></ExcludedPrefixes>'.repeat(2)), 501],
-    ['PutBucketVersioning', versioning('<ExcludeFolders>true</ExcludeFolders><MFADelete>Disabled</MFADelete>'), 200],
+    ['PutBucketVersioning', versioning('<ExcludeFolders>true</ExcludeFolders>'), 501],
+    ['PutBucketVersioning', versioning('<ExcludeFolders>false</ExcludeFolders><MFADelete>Disabled</MFADelete>'), 200],
     ['PutBucketVersioning', versioning('<MFADelete>Enabled</MFADelete>'), 501],
     ['CompleteMultipartUpload', valid('CompleteMultipartUpload').replace('</Part>', part), 200],
     ['PutBucketAcl', valid('PutBucketAcl').replace('<Grantee>', `${grantee}<Type>CanonicalUser</Type>`), 200],
