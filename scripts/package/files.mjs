@@ -29,7 +29,9 @@ if [ -z "\${NODE_COMPILE_CACHE:-}" ] && [ -n "\${HOME:-}" ] && [ -w "$HOME" ]; t
 fi
 # With the embedded Postgres, only this node can create the deployment. A node with BOOTSTRAP_ADDRS is meant to join another one.
 [ $# -gt 0 ] || [ -n "\${GLOBAL_DATABASE_URL-}\${GLOBAL_DATABASE_URL_FILE-}\${BOOTSTRAP_ADDRS-}" ] || set -- --init-cluster
-exec "$root/node" --max-semi-space-size=32 "$root/src/main/cli/main.ts" "$@"
+# The flag saves memory and costs speed (src/main/node/heap-growth.ts).
+case \${ANVIL_MEMORY_LIMIT-} in *MiB) flag=--max-semi-space-size=32 ;; *) flag= ;; esac
+exec "$root/node" \${flag:+"$flag"} "$root/src/main/cli/main.ts" "$@"
 `
 
 /**

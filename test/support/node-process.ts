@@ -110,7 +110,7 @@ export class NodeProcess {
     // `npm test` has already built this checkout, so the check of bin/anvil would only cost time.
     this.#program =
       options.checkout === undefined
-        ? [process.execPath, YOUNG_GENERATION_FLAG, join(ROOT, 'src', 'main', 'cli', 'main.ts')]
+        ? [process.execPath, join(ROOT, 'src', 'main', 'cli', 'main.ts')]
         : [join(options.checkout, 'bin', 'anvil')]
     // This is the default without ANVIL_STATE_DIR. So commands that run in `dir` find the node.
     this.stateDir = join(dir, 'anvil-data')
@@ -329,7 +329,9 @@ export class NodeProcess {
 
   #run(args: readonly string[]): [string, string[]] {
     const [program, ...first] = this.#program
-    return this.host.command(program, [...first, ...args])
+    // As bin/anvil does.
+    const isSmall = program === process.execPath && this.env['ANVIL_MEMORY_LIMIT']?.endsWith('MiB') === true
+    return this.host.command(program, [...(isSmall ? [YOUNG_GENERATION_FLAG] : []), ...first, ...args])
   }
 
   #command(args: readonly string[]): ChildProcessByStdio<null, Readable, Readable> {

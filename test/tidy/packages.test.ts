@@ -141,11 +141,7 @@ test("the scripts that the system's Node runs import no TypeScript", () => {
   }
 })
 
-test('each script that starts Anvil limits the young generation', () => {
+test('each script that starts Anvil limits the young generation under a small memory limit', () => {
   for (const file of ['bin/anvil', 'docker/anvil', 'scripts/package/files.mjs'])
-    assert.match(
-      fs.readFileSync(path.join(root, file), 'utf8'),
-      new RegExp(`^exec \\S+ ${YOUNG_GENERATION_FLAG} `, 'm'),
-      file,
-    )
+    assert.ok(fs.readFileSync(path.join(root, file), 'utf8').includes(`*MiB) flag=${YOUNG_GENERATION_FLAG} ;;`), file)
 })

@@ -14,7 +14,8 @@ const GROWTH_PERCENT = 150
 
 /**
  * Limits the young generation of each thread to two halves of 32 MiB. On a large host, V8 would take 64 MiB for each.
- * V8 reads this flag only before it makes a heap, so every script that starts Anvil passes it to Node.
+ * Many small requests at once get up to a tenth slower, so it is only for nodes whose ANVIL_MEMORY_LIMIT is in MiB.
+ * V8 reads this flag only before it makes a heap, so the scripts that start Anvil pass it to Node.
  */
 export const YOUNG_GENERATION_FLAG = '--max-semi-space-size=32'
 

@@ -22,7 +22,8 @@ export function limitSettings(setting: ReadSetting, facts: PlatformFacts) {
       group: 'Limits',
       meaning:
         'Memory for uploads and downloads that are under way, such as `2GiB`. ' +
-        'The process needs up to 320 MiB beside it, 384 MiB in a cluster.',
+        'The process needs up to 320 MiB beside it, 450 MiB in a cluster. ' +
+        'A value in `MiB` also gives JavaScript less memory: 384 MiB are then enough, and small requests are up to a tenth slower.',
       shown: 'a quarter of the memory',
       read: (text) => form.bytes(text, MIN_MEMORY_BYTES),
       unset: Math.max(MIN_MEMORY_BYTES, Math.floor(facts.memoryBytes / 4)),
