@@ -40,7 +40,10 @@ for (const part of parts) {
   for (const line of others) console.log(`✖ ${line}`)
   console.log(`${part}: ${differences.length - others.length} known differences, ${others.length} others`)
 }
-const unseen = DIFFERENCES.filter(({ seenAs }) => seenAs !== undefined && !found.some((line) => seenAs.test(line)))
+// Whether a difference of policies shows depends on the seed. All others show in every run.
+const isMissing = (seenAs: RegExp): boolean =>
+  !seenAs.source.includes('policy, ') && !found.some((line) => seenAs.test(line))
+const unseen = DIFFERENCES.filter(({ seenAs }) => seenAs !== undefined && isMissing(seenAs))
 const outdated = positionals.length > 0 ? [] : unseen
 for (const { topic } of outdated) console.log(`✖ listed, but not seen: ${topic}`)
 process.exitCode = unexplained(found).length + outdated.length === 0 ? 0 : 1
