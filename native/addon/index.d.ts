@@ -43,6 +43,8 @@ export declare function closeDrive(driveId: string): Promise<undefined>
 
 export declare function closeTunnel(): void
 
+export declare function closeVoter(): Promise<undefined>
+
 export declare function compact(driveId: string, maxBytes: number): Promise<CompactStep>
 
 export interface CompactStep {
@@ -171,6 +173,8 @@ export declare function forgetListedWal(): void
 
 export declare function forgetPg(pgId: number): void
 
+export declare function foundVoterGroup(): Promise<undefined>
+
 export declare function giveMemory(bytes: number): void
 
 /** For each shard, whether the drive has all of it, sealed and with its file. Reads no data. */
@@ -187,8 +191,8 @@ export declare function limitUnsent(port: number, bytes: number): void
 /** Lists shards in key order: those sealed before `beforeMs`, and unsealed ones that were started before it. */
 export declare function listShards(driveId: string, cursor: string | null, limit: number, beforeMs: number): Promise<ShardPage>
 
-/** Resolves with the end of each timeline of each log on the drives. */
-export declare function listWal(): Promise<Array<LogPlace>>
+/** Resolves with the end of each timeline of each log on the drives, or of one log behind `from`. */
+export declare function listWal(from?: LogPlace | undefined | null): Promise<Array<LogPlace>>
 
 export interface LogPlace {
   log: number
@@ -249,6 +253,9 @@ export declare function openTunnel(socket: string, node: PlanePeer): void
 
 /** Reserves memory for one stripe. Throws SlowDown if there is none. */
 export declare function openUpload(options: UploadOpen): number
+
+/** Starts this process's voter, and resolves with its id. `send` must end each message with `voterAnswered`. */
+export declare function openVoter(file: string, group: string, newId: string, send: (arg: VoterMessage) => void): Promise<string>
 
 export interface PgDefinition {
   pgId: number
@@ -410,6 +417,8 @@ export declare function setRemoteDrive(driveId: string, nodeId: string | null): 
 /** Calls `listener(nodeId)` on the calling thread when a node has proven the cluster secret, but is not admitted. */
 export declare function setStrangerListener(listener: (arg: string) => void): void
 
+export declare function setVoters(ids: Array<string>): Promise<undefined>
+
 /** Sets the drives that may hold a log, best first, and the wanted number of copies. */
 export declare function setWalDrives(log: number, candidates: Array<string>, wanted: number, confirmsUnstored: boolean): void
 
@@ -449,6 +458,8 @@ export declare function stopPlane(): Promise<undefined>
 
 export declare function stopWal(log: number): Promise<undefined>
 
+export declare function swapGroupValue(expected: string, next: string): Promise<string>
+
 /** Counts bytes of request bodies outside of the addon. False if they do not fit. */
 export declare function takeMemory(bytes: number): boolean
 
@@ -459,6 +470,8 @@ export interface TakenSpans {
 
 /** Takes the oldest finished spans, at most `most`. Before the first call, the addon makes none itself. */
 export declare function takeSpans(most: number): TakenSpans
+
+export declare function tellVoter(text: string): Promise<string>
 
 /** Removes all WAL from the drives, except that from one of these places on. */
 export declare function trimWal(kept: Array<LogPlace>): Promise<undefined>
@@ -514,6 +527,21 @@ export interface UploadResult {
 
 /** Copies the chunk. Returns 0 to continue, or 1 to pause until `uploadDrained` resolves. */
 export declare function uploadWrite(handle: number, chunk: Uint8Array): number
+
+export declare function voterAnswered(id: number, answer?: string | undefined | null): void
+
+export interface VoterMessage {
+  id: number
+  to: string
+  text: string
+}
+
+export declare function voterStatus(): VoterStatus
+
+export interface VoterStatus {
+  isLeader: boolean
+  sets: Array<Array<string>>
+}
 
 export interface WalCopy {
   driveId: string

@@ -49,6 +49,7 @@ export type HappeningKind =
   | 'import-ended'
   | 'database-changed'
   | 'database-handed-over'
+  | 'database-failed-over'
   | 'database-restored'
   | 'database-doubted'
   | 'failover-lossless'

@@ -19,6 +19,7 @@ import type {
   ShardPage,
 } from './native/drives.ts'
 import type { NativePlane } from './native/plane.ts'
+import type { NativeConsensus } from './native/consensus.ts'
 import type { NativeWal } from './native/wal.ts'
 
 export type * from './native/drives.ts'
@@ -220,7 +221,7 @@ export interface EngineStats {
   restedMs: number
 }
 
-export interface Native extends NativePlane, NativeWal {
+export interface Native extends NativePlane, NativeWal, NativeConsensus {
   /** Must be called once per process, before all other functions. */
   init(options: NativeInit): void
   /** Sends log lines of the addon to `listener`, on the calling thread. */

@@ -57,6 +57,11 @@ export class Namespace {
     await killIn(this.name)
   }
 
+  /** Sends a signal to all its processes, as to freeze the host. */
+  async signal(signal: NodeJS.Signals): Promise<void> {
+    for (const pid of await pidsIn(this.name)) kill(pid, signal)
+  }
+
   async remove(): Promise<void> {
     await removeNamespace(this.name)
   }
@@ -79,20 +84,24 @@ async function removeNamespace(name: string): Promise<void> {
 
 async function killIn(name: string): Promise<void> {
   for (let round = 0; round < 50; round++) {
-    const { stdout } = await outcomeOf('ip', ['netns', 'pids', name])
-    const pids = stdout
-      .split('\n')
-      .map(Number)
-      .filter((pid) => pid > 0 && pid !== process.pid)
+    const pids = await pidsIn(name)
     if (pids.length === 0) break
     for (const pid of pids) kill(pid)
     await sleep(50)
   }
 }
 
-function kill(pid: number): void {
+async function pidsIn(name: string): Promise<number[]> {
+  const { stdout } = await outcomeOf('ip', ['netns', 'pids', name])
+  return stdout
+    .split('\n')
+    .map(Number)
+    .filter((pid) => pid > 0 && pid !== process.pid)
+}
+
+function kill(pid: number, signal: NodeJS.Signals = 'SIGKILL'): void {
   try {
-    process.kill(pid, 'SIGKILL')
+    process.kill(pid, signal)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
   }

@@ -6,12 +6,17 @@ import type { Host } from './network.ts'
 type Sides = readonly [readonly Host[], readonly Host[]]
 
 /** Packets between the sides are lost without an answer, in both directions. */
-export const cut = (sides: Sides): Promise<void> => drop(sides, '-A')
+export const cut = (sides: Sides): Promise<void> => drop(sides, '-A', 'both')
 
-export const heal = (sides: Sides): Promise<void> => drop(sides, '-D')
+export const heal = (sides: Sides): Promise<void> => drop(sides, '-D', 'both')
 
-async function drop([left, right]: Sides, rule: '-A' | '-D'): Promise<void> {
-  await Promise.all([...between(left, right), ...between(right, left)])
+/** Only the packets from the second side to the first one are lost. */
+export const deafen = (sides: Sides): Promise<void> => drop(sides, '-A', 'one')
+
+export const undeafen = (sides: Sides): Promise<void> => drop(sides, '-D', 'one')
+
+async function drop([left, right]: Sides, rule: '-A' | '-D', directions: 'one' | 'both'): Promise<void> {
+  await Promise.all([...between(left, right), ...(directions === 'both' ? between(right, left) : [])])
 
   function between(hosts: readonly Host[], others: readonly Host[]): Promise<void>[] {
     return hosts.map(async ({ namespace }) => {

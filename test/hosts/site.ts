@@ -1,4 +1,4 @@
-/** Four hosts in one of the two set-ups that have a mirror. None of them is the host of the test's clients. */
+/** Some hosts in one of the two set-ups that have a mirror. None of them is the host of the test's clients. */
 import assert from 'node:assert/strict'
 import type { ClusterStatus__Output } from '../../src/main/grpc/generated/anvil/v1/ClusterStatus.ts'
 import { withClient } from '../../src/main/postgres/connection.ts'
@@ -33,22 +33,25 @@ export class Site {
   readonly hosts: Host[]
   readonly #stage: Stage
   readonly #runtime: Runtime
+  readonly #env: Record<string, string>
   #servers: Databases | null = null
 
-  private constructor(stage: Stage, runtime: Runtime, hosts: Host[]) {
+  private constructor(stage: Stage, runtime: Runtime, hosts: Host[], env: Record<string, string>) {
+    this.#env = env
     this.#stage = stage
     this.#runtime = runtime
     this.hosts = hosts
   }
 
-  static async made(stage: Stage, runtime: Runtime): Promise<Site> {
+  /** @param env settings of all nodes */
+  static async made(stage: Stage, runtime: Runtime, { count = 4, env = {} } = {}): Promise<Site> {
     const hosts: Host[] = []
-    for (const number of [2, 3, 4, 5]) {
+    for (let number = 2; number < 2 + count; number++) {
       const host = await joinHost(stage.owner, number)
       stage.after(() => host.namespace.remove())
       hosts.push(host)
     }
-    const site = new Site(stage, runtime, hosts)
+    const site = new Site(stage, runtime, hosts, env)
     stage.after(() => site.clear())
     return site
   }
@@ -118,6 +121,20 @@ export class Site {
     })
   }
 
+  /** Waits until the status of this node says that a failover is possible, and notes the node with the database. */
+  async untilMayFailOver(asked: AnvilNode): Promise<void> {
+    let last: ClusterStatus__Output | null = null
+    const isPossible = async (): Promise<boolean> =>
+      (last = await statusOf(asked)).metadata!.standbys.some((line) => line.startsWith('a failover is possible'))
+    await until('a failover is possible', isPossible, {
+      timeoutMs: PATIENCE_MS,
+      everyMs: 300,
+      detail: async () => `${JSON.stringify([last?.metadata, last?.warnings])}\n${await this.logs()}`,
+    })
+    const { addrs } = last!.nodes.find(({ databaseRole }) => databaseRole === 'primary')!
+    this.withDatabase = this.nodes.find(({ host }) => addrs.some((addr) => addr.includes(`/${host.address}/`)))!
+  }
+
   /** Everything on the node's host ends at once, without a word to the others. */
   async powerOff(node: AnvilNode): Promise<void> {
     await unplug(node.host)
@@ -159,7 +176,7 @@ export class Site {
       name: `node${++made}`,
       host,
       namespace: host.namespace,
-      env: { ...env, ...SMALL },
+      env: { ...env, ...this.#env, ...SMALL },
       args,
       volumes: VOLUMES,
     }

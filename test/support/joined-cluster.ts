@@ -106,6 +106,20 @@ export class JoinedCluster {
     return this.running.find((one) => one.postmasterPid() !== null)!
   }
 
+  /** Waits until the status says that a failover is possible. Resolves with the node that runs the database. */
+  async untilMayFailOver(node = this.running[0]!): Promise<NodeProcess> {
+    let lines: string[] = []
+    await until(
+      'a failover is possible',
+      async () =>
+        (lines = (await clusterStatus(node)).metadata!.standbys).some((line) =>
+          line.startsWith('a failover is possible'),
+        ),
+      { timeoutMs: 120_000, everyMs: 300, detail: () => `${lines.join('\n')}\n${this.logTails()}` },
+    )
+    return this.running.find((one) => one.postmasterPid() !== null)!
+  }
+
   async write(node: NodeProcess): Promise<void> {
     for (const size of [...SIZES, ...SIZES]) {
       const seed = this.written.size

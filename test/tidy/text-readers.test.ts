@@ -40,6 +40,8 @@ const OWN_READERS: Record<string, string[]> = {
     'main/gateway/http/load-uws.ts',
     'main/metadata/commit/sql.ts',
     'main/mirror/place/handover.ts',
+    'main/mirror/standby/standby-server.ts',
+    'main/mirror/standby/standbys.ts',
     'main/node/version.ts',
     'main/postgres/embedded/data-folder.ts',
     'main/postgres/embedded/installation.ts',

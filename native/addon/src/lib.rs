@@ -1,6 +1,6 @@
 //! The Node addon: exports the engine as src/shared/native.ts describes it.
 //!
-//! This crate only converts values. All logic is in the crates `engine` and `plane`, which are tested without Node.
+//! This crate only converts values. All logic is in the crates `engine`, `plane` and `consensus`, which are tested without Node.
 //! src/workers/native.test.ts tests this crate.
 //!
 //! | module | what it does |
@@ -18,6 +18,7 @@
 )]
 #![cfg_attr(test, allow(dead_code, reason = "a test build exports nothing"))]
 
+mod consensus;
 mod convert;
 mod direct;
 mod drives;

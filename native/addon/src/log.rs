@@ -34,7 +34,8 @@ pub struct NativeLogLine {
 
 /// `filter` has the syntax of RUST_LOG.
 pub(crate) fn start(filter: &str) -> Fallible<()> {
-    let filter = EnvFilter::try_new(filter).map_err(|error| {
+    // openraft logs an error for each message to a host that is off. It is silent unless the filter names it.
+    let filter = EnvFilter::try_new(format!("openraft=off,{filter}")).map_err(|error| {
         Error::internal(format!("logFilter {filter:?} cannot be read: {error}"))
     })?;
     Registry::default()

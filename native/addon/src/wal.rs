@@ -170,10 +170,13 @@ pub fn trim_wal(env: &Env, kept: Vec<LogPlace>) -> napi::Result<PromiseRaw<'_, (
     guard::promise(env, trimming, |()| ())
 }
 
-/// Resolves with the end of each timeline of each log on the drives.
+/// Resolves with the end of each timeline of each log on the drives, or of one log behind `from`.
 #[napi]
-pub fn list_wal(env: &Env) -> napi::Result<PromiseRaw<'_, Vec<LogPlace>>> {
-    let listing = async move { engine()?.wal.stored.list().await };
+pub fn list_wal(env: &Env, from: Option<LogPlace>) -> napi::Result<PromiseRaw<'_, Vec<LogPlace>>> {
+    let listing = async move {
+        let from = from.as_ref().map(position).transpose()?;
+        engine()?.wal.stored.list(from).await
+    };
     let place = |end: WalPosition| LogPlace {
         log: end.log,
         timeline: end.timeline,

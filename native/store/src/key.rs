@@ -6,3 +6,10 @@ pub struct ShardKey {
     pub pg: u64,
     pub index: u8,
 }
+
+impl ShardKey {
+    /// The cursor with which a listing begins behind this key.
+    pub fn as_cursor(&self) -> Vec<u8> {
+        crate::index::entry::key_bytes(self).to_vec()
+    }
+}

@@ -8,6 +8,13 @@ import { join } from 'node:path'
 import type { DeploymentId, NodeId } from '../../shared/ids.ts'
 import { readStateFile, stateFileText, writeStateFile } from '../secrets/state-file.ts'
 
+/** A node's promise to the candidate of a failover: it supports no primary of an earlier term (rule `one-term`). */
+export interface Fence {
+  epoch: number
+  term: number
+  by: NodeId
+}
+
 export interface KnownClusterFile {
   deploymentId: DeploymentId
   /** The addresses of the other registered nodes. */
@@ -18,6 +25,10 @@ export interface KnownClusterFile {
   rosters: Record<string, NodeId[][]>
   /** The node whose restore has stopped this one (rule `one-database`). */
   lockedBy: NodeId | null
+  /** The last fence that this node has accepted. */
+  fence?: Fence
+  /** The term in which an operator has last let this node's database go on without most of its mirror. */
+  resumedTerm?: number
 }
 
 const FILE = 'cluster.json'
@@ -49,6 +60,10 @@ export class KnownCluster extends EventEmitter<{ change: [] }> {
 
   get lockedBy(): NodeId | null {
     return this.#content?.lockedBy ?? null
+  }
+
+  get fence(): Fence | null {
+    return this.#content?.fence ?? null
   }
 
   /** A file that is small enough for the recovery kit, under its name. */

@@ -12,11 +12,20 @@ export interface DatabaseUrls {
   regional: string
 }
 
-/** Of two places, the one with the higher epoch counts, and then the one with the higher turn. */
+/** A failover has begun `timeline` at this position of the timeline `parent`. */
+export interface Fork {
+  timeline: number
+  parent: number
+  position: number
+}
+
+/** Of two places, the one with the higher epoch counts, then the one with the higher term, and then turn. */
 export interface Place {
   /** Grows with each restore. */
   epoch: number
-  /** Grows with each planned move. */
+  /** Grows with each failover. @default 0 */
+  term?: number
+  /** Grows with each other change. */
   turn: number
   /** The node that runs the embedded Postgres, or null if the metadata is on the operator's servers. */
   host: NodeId | null
@@ -24,6 +33,12 @@ export interface Place {
   urls: DatabaseUrls | null
   /** The logs of the servers that restores have replaced. Such a server is refused while it has an older epoch. */
   replacedLogs: number[]
+  /** The last failovers, oldest first. A restore follows them. @default none */
+  forks?: Fork[]
+  /** Whether nodes serve only under the lease of `host` (rule `primary-lease`). It is never taken back. */
+  isLeased?: boolean
+  /** The id of the Raft group that gives out the terms. There is one only after every node has stored `isLeased`. */
+  group?: string
 }
 
 export interface KeptPlace {
@@ -35,15 +50,21 @@ export interface KeptPlace {
   replaces: string | null
 }
 
+/** The format of a file with `isLeased`. Versions that do not know the lease refuse it. */
+const LEASED_VERSION = 2
+
 const fileOf = (stateDir: string): string => join(stateDir, 'metadata-place.json')
 
 export const readPlace = (stateDir: string): KeptPlace | null =>
-  readStateFile<KeptPlace>(fileOf(stateDir), ({ place }) => Number.isInteger(place?.epoch))
+  readStateFile<KeptPlace>(fileOf(stateDir), ({ place }) => Number.isInteger(place?.epoch), LEASED_VERSION)
 
-export const writePlace = (stateDir: string, kept: KeptPlace): void => writeStateFile(fileOf(stateDir), kept)
+export const writePlace = (stateDir: string, kept: KeptPlace): void =>
+  writeStateFile(fileOf(stateDir), kept, kept.place.isLeased === true ? LEASED_VERSION : undefined)
+
+export const termOf = ({ term = 0 }: Place): number => term
 
 export const isLater = (one: Place, other: Place): boolean =>
-  one.epoch > other.epoch || (one.epoch === other.epoch && one.turn > other.turn)
+  (one.epoch - other.epoch || termOf(one) - termOf(other) || one.turn - other.turn) > 0
 
 /** Names both databases, without users and passwords. */
 export const serversOf = ({ global, regional }: DatabaseUrls): string =>

@@ -215,7 +215,7 @@ class S3Gateway implements Gateway {
       now: this.#now,
       requireServing: () => {
         if (this.#draining !== null) throw new AnvilError('ShuttingDown', 'this node is shutting down')
-        requireLease?.()
+        return requireLease?.()
       },
       probe:
         probe ??

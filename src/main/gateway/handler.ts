@@ -43,8 +43,8 @@ export interface HandlerComponents extends CallComponents {
   s3Domain: string | null
   websiteDomain: string | null
   answers: Answered
-  /** Throws if the node must not serve requests now. */
-  requireServing: () => void
+  /** Throws if the node must not serve requests now. Returns a promise if the request must wait for that answer. */
+  requireServing: () => MaybePromise<void>
   probe: Probe
 }
 
@@ -87,7 +87,7 @@ export class RequestHandler {
   }
 
   async #answerWithToken(request: ClientRequest, token: string | undefined): Promise<Answer> {
-    this.#components.requireServing()
+    await this.#components.requireServing()
     const { method, rawPath, rawQuery, headers } = request.served.head
     const address = (request.address = parseAddress('', rawPath, null))
     request.bucketName = address.bucket
@@ -129,7 +129,8 @@ export class RequestHandler {
     const address = control?.address ?? parseAddress(host, head.rawPath, s3Domain)
     if (!address.virtualHost && isProbe(head))
       return this.#isForHub(request) ? this.#hub(request) : this.#probe(request)
-    components.requireServing()
+    const waiting = components.requireServing()
+    if (waiting instanceof Promise) return this.#answerAfter(waiting, request, mayBeAdmin)
     if (mayBeAdmin && hasMinioAdminPath(address)) return this.#minioAdminOrS3(request, address)
     request.address = address
     request.bucketName = address.bucket
@@ -137,6 +138,13 @@ export class RequestHandler {
     if (components.answers === 'IAM and STS')
       throw new S3Error('MethodNotAllowed', 405, 'This port answers IAM and STS, and not S3.')
     return this.#s3(request, address, control?.operation)
+  }
+
+  async #answerAfter(waiting: Promise<void>, request: ClientRequest, mayBeAdmin: boolean): Promise<Answer> {
+    const hasAddress = request.keepAddress()
+    await waiting
+    if (!hasAddress || request.aborted) throw new ClientGone()
+    return this.#answer(request, mayBeAdmin)
   }
 
   /** @param known the operation, if it is known already. Otherwise the router finds it. */
@@ -309,7 +317,8 @@ export class RequestHandler {
     const { directory, requireServing, admission, websites } = this.#components
     request.isVisit = true
     request.bucketName = bucketName
-    requireServing()
+    const waiting = requireServing()
+    if (waiting instanceof Promise) return this.#answerAfter(waiting, request, true)
     const operation = { GET: getObject, HEAD: headObject }[head.method]
     if (operation === undefined)
       throw new S3Error('MethodNotAllowed', 405, 'The specified method is not allowed against this resource.')
@@ -340,7 +349,8 @@ export class RequestHandler {
 
   #hub(request: ClientRequest): Promise<Answer> {
     request.operation = HUB_OPERATION
-    this.#components.requireServing()
+    const waiting = this.#components.requireServing()
+    if (waiting instanceof Promise) return this.#answerAfter(waiting, request, true)
     return answerHub(this.#components, request)
   }
 

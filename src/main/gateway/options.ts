@@ -108,8 +108,11 @@ export interface GatewayOptions {
    * database is overloaded, and clients are then limited to their fair shares. @default none
    */
   waiting?: () => number
-  /** Called for each request. Throws if the node's database may have been replaced. @default it never throws */
-  requireLease?: () => void
+  /**
+   * Called for each request. Throws if the node's database may have been replaced, or returns a promise while that is
+   * being decided. @default it never throws
+   */
+  requireLease?: () => void | Promise<void>
   /**
    * The memory with the rate limit counters of access keys. All gateway threads of the process get the same buffer, so
    * that a limit applies to them together. @default this gateway has counters of its own

@@ -11,6 +11,8 @@ export interface JoinRequest {
   grpcAddr: string
   zone: string
   version: string
+  /** Earlier versions do not know the primary's lease. */
+  obeysLease?: boolean
 }
 
 export interface Welcome {

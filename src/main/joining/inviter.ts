@@ -121,13 +121,15 @@ export class Inviter {
     }
   }
 
-  async #welcome(from: NodeId, { step, secret, ...registration }: JoinRequest): Promise<Welcome> {
+  async #welcome(from: NodeId, { step, secret, obeysLease, ...registration }: JoinRequest): Promise<Welcome> {
     const { node, place, metadata, transport, shared, addrs } = this.#options
     const digest = digestOf(Buffer.from(secret, 'hex'))
     const requireValid = (state: 'valid' | keyof typeof REFUSALS): void => {
       if (state !== 'valid') throw new AdminError(REFUSALS[state])
     }
     requireValid(await metadata.invitations.check(digest, from))
+    if (place.current.isLeased === true && obeysLease !== true)
+      throw new AdminError('the cluster uses automatic failover, which this version of Anvil lacks: upgrade this host')
     await transport.reach(from, registration.addrs).catch((error: unknown) => {
       if (!(error instanceof PeerRefusal)) throw error
       throw new AdminError(
@@ -162,10 +164,10 @@ function parseRequest(body: Uint8Array): JoinRequest {
   } catch {
     throw malformed
   }
-  const { step, secret, addrs, grpcAddr, zone, version } = parsed ?? {}
+  const { step, secret, addrs, grpcAddr, zone, version, obeysLease } = parsed ?? {}
   const isText = (value: unknown): value is string => typeof value === 'string' && !/\p{Cc}/u.test(value)
   const hasAddrs = Array.isArray(addrs) && addrs.length > 0 && addrs.every((one) => isText(one) && parseAddress(one))
   if ((step !== 'ask' && step !== 'enter') || !hasAddrs) throw malformed
   if (!isText(secret) || !isText(grpcAddr) || !isText(zone) || !isText(version)) throw malformed
-  return { step, secret, addrs, grpcAddr, zone, version }
+  return { step, secret, addrs, grpcAddr, zone, version, obeysLease: obeysLease === true }
 }

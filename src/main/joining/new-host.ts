@@ -101,6 +101,7 @@ async function ask(
     grpcAddr: config.publicGrpcAddr,
     zone: config.zone,
     version,
+    obeysLease: true,
   }
   const body = await guest
     .ask(token.inviter, token.addrs, Buffer.from(JSON.stringify(request)))

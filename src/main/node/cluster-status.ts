@@ -208,14 +208,16 @@ function roleOf(nodeId: NodeId, primary: Primary | null): string {
 
 function standbyLines(primary: Primary | null): string[] {
   if (primary === null) return []
-  const { host, ready, problems } = primary
+  const { host, ready, problems, failoverObstacle } = primary
   const takers = ready.toSorted().map((nodeId) => `node ${nodeId}`)
   return [
     ready.length === 0
       ? `none is ready: S3 is down while node ${host} is stopped`
       : `when node ${host} stops, ${takers.join(' or ')} takes the database over`,
     ...problems,
-    `there is no automatic failover: if node ${host} is lost, run \`anvil admin metadata restore\``,
+    failoverObstacle === ''
+      ? `a failover is possible: if node ${host} is lost, a standby takes over by itself`
+      : `no failover is possible now (${failoverObstacle}): if node ${host} is lost, run \`anvil admin metadata restore\``,
   ]
 }
 

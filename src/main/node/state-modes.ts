@@ -17,6 +17,7 @@ const PRIVATE_FILES = [
   'settings.json',
   'cluster.json',
   'metadata-place.json',
+  'voter.json',
   'unreadable-objects.txt',
 ]
 

@@ -11,6 +11,7 @@ const FORMAT_VERSION = 1
 export function readStateFile<Content extends object>(
   file: string,
   isWhole: (content: Partial<Content>) => boolean,
+  latestVersion = FORMAT_VERSION,
 ): Content | null {
   const text = readPrivateFile(file)
   if (text === null) return null
@@ -21,9 +22,9 @@ export function readStateFile<Content extends object>(
     // The parser's message would quote the file, which may have secrets.
   }
   const { formatVersion, ...content } = (parsed ?? {}) as { formatVersion?: unknown }
-  if (typeof formatVersion === 'number' && formatVersion > FORMAT_VERSION)
+  if (typeof formatVersion === 'number' && formatVersion > latestVersion)
     throw new AdminError(`${file} was written by a later version of Anvil: use that version`)
-  if (formatVersion !== FORMAT_VERSION || !isWhole(content))
+  if (![FORMAT_VERSION, latestVersion].includes(formatVersion as number) || !isWhole(content))
     throw new AdminError(
       `${file} is damaged: put a copy of it back, or empty the state folder and join this host again`,
     )
@@ -31,10 +32,10 @@ export function readStateFile<Content extends object>(
 }
 
 /** Replaces the file durably, unless it has this content already. */
-export function writeStateFile(file: string, content: object): void {
-  const text = stateFileText(content)
+export function writeStateFile(file: string, content: object, formatVersion = FORMAT_VERSION): void {
+  const text = stateFileText(content, formatVersion)
   if (readPrivateFile(file) !== text) writePrivateFile(file, text)
 }
 
-export const stateFileText = (content: object): string =>
-  `${JSON.stringify({ formatVersion: FORMAT_VERSION, ...content }, null, 2)}\n`
+export const stateFileText = (content: object, formatVersion = FORMAT_VERSION): string =>
+  `${JSON.stringify({ formatVersion, ...content }, null, 2)}\n`

@@ -3,7 +3,7 @@
  * synchronous standby. The drives can hold the logs of several servers, each under a number of its own.
  */
 
-/** A position in the WAL, in bytes. Each restore starts a new timeline. */
+/** A position in the WAL, in bytes. Each restore and each failover starts a new timeline. */
 export interface WalPlace {
   timeline: number
   position: number
@@ -69,8 +69,11 @@ export interface NativeWal {
   walStatus(log: number): WalStatus
   /** Removes all WAL from the drives, except that from one of these places on. */
   trimWal(kept: LogPlace[]): Promise<void>
-  /** Resolves with the end of each timeline of each log on the open drives. */
-  listWal(): Promise<LogPlace[]>
+  /**
+   * Resolves with the end of each timeline of each log on the open drives.
+   * @param from lists only the rest of this log
+   */
+  listWal(from?: LogPlace | null): Promise<LogPlace[]>
   /** Reads some megabytes of what the last `listWal` has found. It stops at a gap, so the result may be empty. */
   readWal(from: LogPlace): Promise<Buffer>
   /** Frees what the last `listWal` has found. */

@@ -67,4 +67,13 @@ test('a cluster on the embedded Postgres is upgraded from the last release', LON
     // These objects are from the time when the cluster was one host.
     await cluster.verify(founder)
   })
+  await step('failovers are on now, so the last release does not start any more', async () => {
+    const host = await cluster.untilMayFailOver()
+    const node = cluster.nodes.find((one) => one !== host)!
+    await node.stop()
+    node.checkout = earlier
+    node.launch()
+    assert.equal((await node.exit).code, 1)
+    assert.match(node.log(), /metadata-place\.json was written by a later version/)
+  })
 })

@@ -2,6 +2,7 @@ import type { Scenario } from '../steps.ts'
 import { compose } from './compose.ts'
 import { composeHa } from './compose-ha.ts'
 import { containerAlone } from './container-alone.ts'
+import { failovers, flapping } from './failovers.ts'
 import { growth } from './growth.ts'
 import { incidents } from './incidents.ts'
 import { ipv6 } from './ipv6.ts'
@@ -35,6 +36,8 @@ export const chosenScenarios = (kind: Kind, wanted: readonly string[]): Scenario
 const withMirror = (runtime: Runtime): Scenario[] => [
   growth(runtime),
   reboots(runtime),
+  failovers(runtime, 3),
+  failovers(runtime, 5),
   ...(['token', 'tutorial'] as const).flatMap((setUp) => [
     lostHost(runtime, setUp, 'destroyed'),
     lostHost(runtime, setUp, 'cut off'),
@@ -54,6 +57,7 @@ const scenarios: Record<Kind, Scenario[]> = {
     operatorsDay(asProcesses),
     upgrade(asProcesses),
     ...withMirror(asProcesses),
+    flapping(asProcesses),
     lateLink(asProcesses),
     smallPackets(asProcesses),
     newAddress(asProcesses),

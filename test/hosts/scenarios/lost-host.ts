@@ -1,16 +1,15 @@
 /**
  * The host with the database is destroyed, or cut off, at a random moment, in every second round together with another
- * host. One command brings the cluster back. Clients record histories all the time, also through the host that is cut
+ * host. Failovers are off, and one command brings the cluster back. Clients record histories all the time, also through the host that is cut
  * off, and the model checks them. ANVIL_ROUNDS sets the number of rounds.
  */
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Answer, ask, type Call } from '../../chaos/client.ts'
 import { Random } from '../../chaos/random.ts'
-import { HistoryLoad } from '../../histories/load.ts'
 import { blockWith } from '../../support/console/pages.ts'
 import { until } from '../../support/until.ts'
-import { anvil, type AnvilNode, CREDENTIALS, S3_PORT, untilReady } from '../anvil-node.ts'
+import { anvil, type AnvilNode, untilReady } from '../anvil-node.ts'
+import { Clients, send } from '../history-clients.ts'
 import { cut, heal } from '../partition.ts'
 import { follow } from '../reader.ts'
 import { type SetUp, Site, statusOf } from '../site.ts'
@@ -25,13 +24,10 @@ const BACK_MS = 120_000
 const WHOLE = /Every write, delete and change that was acknowledged is there/
 const PROBE = '/model-plain/probe'
 
-const send = ({ host }: AnvilNode, call: Call): Promise<Answer> =>
-  ask({ host, port: S3_PORT, credentials: CREDENTIALS }, call)
-
 export const lostHost = (runtime: Runtime, setUp: SetUp, fate: Fate): Scenario => ({
   title: `A lost database: its host is ${fate}, ${setUp} (${runtime.name})`,
   async play(stage) {
-    const site = await Site.made(stage, runtime)
+    const site = await Site.made(stage, runtime, { env: { ANVIL_STANDBYS: '0' } })
     const seed = Date.now() % 1_000_000
     const random = new Random(seed)
     let clients: Clients | null = null
@@ -163,49 +159,4 @@ async function untilWritable(site: Site, node: AnvilNode): Promise<void> {
     timeoutMs: BACK_MS,
     detail: () => site.logs(),
   })
-}
-
-class Clients {
-  /** Nodes whose hosts are off. A request to one of them would only wait. */
-  avoided: readonly AnvilNode[] = []
-  readonly #site: Site
-  readonly #load: HistoryLoad
-  readonly #findings: string[] = []
-  readonly #checked: HistoryLoad['rounds'] = []
-
-  private constructor(site: Site, random: Random) {
-    this.#site = site
-    this.#load = new HistoryLoad({
-      seed: random.between(1, 1_000_000),
-      lanes: 3,
-      pauseMs: 500,
-      found: (violation) => this.#findings.push(violation),
-      send: async (_, call) => {
-        const answer = await send(random.pick(site.nodes.filter((node) => !this.avoided.includes(node))), call)
-        if (answer.status === 500) this.#findings.push(`${call.method} ${call.path}: ${answer.body.toString()}`)
-        if (answer.status === 0 || answer.status === 503) await sleep(200)
-        return answer
-      },
-    })
-  }
-
-  static async started(site: Site, random: Random): Promise<Clients> {
-    const clients = new Clients(site, random)
-    await clients.#load.start()
-    return clients
-  }
-
-  /** Reads again what the histories since the last check have left, and in the end what all have. Returns their number. */
-  async check(isEnd: boolean): Promise<number> {
-    const load = this.#load
-    if (isEnd) {
-      await load.stop()
-      load.rounds.push(...this.#checked)
-    }
-    await load.readAgain()
-    assert.equal(this.#findings.length, 0, `${this.#findings.join('\n\n')}\n${await this.#site.logs()}`)
-    const checked = load.rounds.splice(0)
-    this.#checked.push(...checked)
-    return checked.length
-  }
 }

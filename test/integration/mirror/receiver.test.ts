@@ -46,6 +46,7 @@ async function receiver(t: TestContext) {
   const status = () => native.walStatus(log)
   const detail = () => JSON.stringify(status())
   return {
+    log,
     status,
     stop: () => native.stopWal(log),
     start({ config: { port, user, password = '' } }: TestPostgres, more: Partial<WalStart> = {}) {
@@ -101,6 +102,32 @@ test('a promoted standby is followed, although its slot begins before the new ti
   mirror.start(standby, { continuesTimeline: 1 })
   await mirror.untilReceived(standby)
   assert.equal(mirror.status().timeline, 2)
+})
+
+test('a receiver that was behind at a promotion gets the rest of the old timeline', async (t) => {
+  const mirror = await receiver(t)
+  const primary = await started(t)
+  const standby = await started(t, { standbyOf: primary })
+  await sql(standby, `SELECT pg_create_physical_replication_slot('anvil', true)`)
+  mirror.start(primary)
+  await mirror.untilReceived(primary)
+  await mirror.stop()
+  const from = { log: mirror.log, timeline: 1, position: mirror.status().position - 1 }
+  await sql(primary, 'SELECT pg_switch_wal()')
+  await commit(primary)
+  await until('the standby streams', () => sql(primary, `SELECT 1 FROM pg_stat_replication WHERE state = 'streaming'`))
+  await primary.stop()
+  await sql(standby, 'SELECT pg_promote()')
+  mirror.start(standby)
+  await mirror.untilReceived(standby)
+
+  assert.deepEqual(
+    (await native.listWal(from)).map(({ timeline }) => timeline),
+    [1, 2],
+  )
+  let { position } = from
+  for (let read = 1; read > 0; position += read) read = (await native.readWal({ ...from, position })).length
+  assert.ok(position >= mirror.status().wholeSince, 'there is no gap between the timelines')
 })
 
 test('a promoted standby that lacks commits is refused, unless a restore has left them out', async (t) => {

@@ -5,6 +5,7 @@ mod mirror;
 mod model;
 mod scenes;
 mod snapshots;
+mod terms;
 mod versions;
 use model::{Class, Step};
 use std::hash::{Hash, Hasher};
@@ -149,6 +150,7 @@ fn main() {
     for case in scenes::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in versions::cases() { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in mirror::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
+    for case in terms::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in bucket_moves::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in snapshots::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }
     for case in failovers::cases(quick) { if want(case.name) { report(case.name, case.breaks, explore(&case, limit)); } }

@@ -1,7 +1,8 @@
 /** A restore, a handover, a stop and `resume` in the simulator. They take each decision with the real code. */
-import { isLater, type Place } from '../../../src/main/config/metadata-place.ts'
+import { isLater, termOf, type Place } from '../../../src/main/config/metadata-place.ts'
 import { settingText, withNewHost } from '../../../src/main/mirror/log/quorum.ts'
 import type { Roster } from '../../../src/main/mirror/log/roster.ts'
+import { forksFrom, isEndOfLog } from '../../../src/main/mirror/log/timelines.ts'
 import {
   isOnlyDatabase,
   leaseWaitMs,
@@ -10,18 +11,20 @@ import {
   mayUnlock,
 } from '../../../src/main/mirror/restore/fencing.ts'
 import { isWitnessed } from '../../../src/main/mirror/restore/wholeness.ts'
+import type { WalPlace } from '../../../src/shared/native/wal.ts'
 import { Database } from './database.ts'
 import type { Host } from './host.ts'
 import { LEASE_MS, type Work, type World } from './world.ts'
 
 /** @param isPlanned whether the operator has stopped the database's host for it, which has handed the database over */
 export function* restore(world: World, on: Host, isPlanned: boolean): Work {
-  if (on.isRestoring || (on.place.host === on.id && !on.database.isDestroyed)) return
+  if (on.isRestoring) return
   on.isRestoring = true
   const present = world.nodes.filter((host) => world.reaches(on, host))
   const latest = present.map((host) => host.place).reduce((one, other) => (isLater(other, one) ? other : one))
   const current = present.filter((host) => mayUnlock(host.place, latest))
-  const next = yield* restoreWith(world, on, present, latest, isPlanned)
+  const hasOwn = on.place.host === on.id && !on.database.isDestroyed
+  const next = hasOwn ? null : yield* restoreWith(world, on, present, latest, isPlanned)
   if (next !== null) {
     // This ends the processes of the node. The others hear of it unless a fault comes first.
     on.adopt(next)
@@ -42,36 +45,51 @@ function* restoreWith(world: World, on: Host, present: Host[], place: Place, isP
     if (!areOff) return null
     host.lockedBy = null
   }
-  const old = world.databases.get(place.epoch)!
+  const old = present.find((host) => host.place === place)?.database ?? on.database
   const isHostThere = present.some(({ id }) => id === place.host)
   const runs = (isHostThere && !old.isDestroyed) || present.some((host) => host.database === old && old.answers(host))
   if (runs && !(isPlanned && isHostThere)) return null
   if (!areOff && !mayBegin(hosts, true)) return null
 
-  const source = [...world.databases.values()].findLast((one) => one.hasBackup && one.place.epoch <= place.epoch)
-  if (source === undefined) return null
-  const locked: { host: Host; end: number | undefined; isDriveNew: boolean; confirmedMs: number }[] = []
+  const backup = world.databases
+    .filter((one) => one.hasBackup && one.place.epoch <= place.epoch)
+    .toSorted((a, b) => a.place.epoch - b.place.epoch || a.timeline - b.timeline)
+    .at(-1)
+  if (backup === undefined) return null
+  const locked: { host: Host; ends: WalPlace[]; isDriveNew: boolean; confirmedMs: number }[] = []
   // Asking the hosts can take so long that another restore ends meanwhile.
   if (world.random.chance(0.2)) yield world.random.between(1, 80) * 100
   for (const host of present) {
     yield* world.delay()
     if (!world.reaches(on, host) || lockRefusal(host, place, on.id) !== null) return null
     host.lockedBy = on.id
-    host.fence()
-    if (old.machine === host && old.place.host !== null) old.stop(0)
-    locked.push({ host, end: host.held.get(source), isDriveNew: host.isDriveNew, confirmedMs: host.confirmedMs })
+    host.disconnect()
+    for (const one of world.databases) if (one.machine === host && one.place.host !== null) one.stop(0)
+    locked.push({
+      host,
+      ends: host.endsIn(backup.place.epoch),
+      isDriveNew: host.isDriveNew,
+      confirmedMs: host.confirmedMs,
+    })
   }
   yield world.random.between(1, 10) * 100
-  const end = Math.max(source.base, ...locked.map((one) => one.end ?? 0))
+  const ends = locked.flatMap((one) => one.ends)
+  const path = backup.place.epoch === place.epoch ? forksFrom(backup.timeline, place, ends) : []
+  const replayed = [backup, ...path].map(({ timeline }) => timeline)
+  const source = path.length === 0 ? backup : world.databases.find((one) => one.place.forks?.at(-1) === path.at(-1))!
+  const { timeline } = source
+  const end = Math.max(source.base, ...ends.filter((one) => one.timeline === timeline).map((one) => one.position))
   const roster = source.rosterAt(end)
-  const evidence = locked.map(({ host, end: its, isDriveNew }) => ({
+  const evidence = locked.map(({ host, ends: its, isDriveNew }) => ({
     nodeId: host.id,
     present: 1,
     missing: Number(isDriveNew),
-    hasLog: its !== undefined,
+    hasLog: its.some((one) => replayed.includes(one.timeline)),
   }))
   const isWhole =
-    roster.epoch >= place.epoch && (world.nodes.length === 1 ? !on.hasGapNote : isWitnessed(roster, evidence))
+    roster.epoch >= place.epoch &&
+    isEndOfLog({ timeline, position: end }, place, ends) &&
+    (world.nodes.length === 1 ? !on.hasGapNote : isWitnessed(roster, evidence))
   if (!isWhole && !areOff && !isOnlyDatabase(hosts, roster)) return null
   yield leaseWaitMs(hosts, LEASE_MS, world.nowMs - Math.max(...locked.map(({ confirmedMs }) => confirmedMs)))
   if (on.lockedBy !== on.id) return null
@@ -81,18 +99,20 @@ function* restoreWith(world: World, on: Host, present: Host[], place: Place, isP
   )
   world.count(isWhole ? 'whole restores' : 'other restores')
   if (source.place.epoch > 0) world.count('restores of a restored database')
-  world.require(!isWhole || end >= source.acknowledged, 'a whole restore lacks an acknowledged write')
+  if (path.length > 0) world.count('restores across a failover')
+  world.require(!isWhole || source.hasAcknowledged(end), 'a whole restore lacks an acknowledged write')
   world.require(!old.isReplaced || areOff, 'two restores have replaced the same database')
-  old.successor = open(world, on, source, end, roster)
-  return old.successor.place
+  world.successors.set(place.epoch, open(world, on, source, end, roster))
+  return old.successor!.place
 }
 
 function open(world: World, on: Host, source: Database, end: number, roster: Roster): Database {
-  const epoch = world.databases.size
-  const place = { epoch, turn: 0, host: on.id, urls: null, replacedLogs: [] }
+  const epoch = world.databases.length
+  const place = { epoch, turn: 0, host: on.id, urls: null, replacedLogs: [], isLeased: on.place.isLeased }
   const emptied = { ...roster, version: roster.version + 1, epoch, members: [], previous: null, invited: [] }
   on.hasGapNote = false
-  return new Database(world, place, on, [...source.log.slice(0, end), { roster: emptied }])
+  const timeline = Math.max(...world.databases.map((one) => one.timeline)) + 1
+  return new Database(world, place, on, [...source.log.slice(0, end), { roster: emptied }], timeline)
 }
 
 export function* handOver(world: World, from: Host, to: Host): Work {
@@ -130,12 +150,28 @@ export function* resume(world: World, keeper: Host): Work {
   const { database, machine } = keeper
   const isGone = (nodeId: string): boolean => world.nodes.some(({ id, isDestroyed }) => id === nodeId && isDestroyed)
   if (!keeper.isBetweenLooks || keeper.isResuming) return
+  overruleFences(world, keeper)
   if (database.lock?.host !== keeper || machine.awaited.length === 0 || !machine.awaited.every(isGone)) return
   const { setting, change } = machine.keeper.resumption(machine.state!)
   world.say(`${keeper.id} resumes with ${change.members!.join()}`)
   world.count('resumptions')
+  // What the hosts that are gone have written after a failover is gone with them.
+  if (!database.hasAcknowledged()) world.acknowledged.delete(database.place.epoch)
   database.setting = settingText(setting)
   keeper.isResuming = true
   yield* database.changeRoster(keeper, null, change)
   keeper.isResuming = false
+}
+
+function overruleFences(world: World, host: Host): void {
+  const running = world.nodes.filter((other) => world.reaches(host, other))
+  const terms = running.filter(({ isFenced }) => isFenced).map(({ fence }) => fence!.term)
+  const isAdvised = world.nodes.some(({ isDestroyed }) => isDestroyed) && terms.length > 0
+  for (const other of running) if (other.place.epoch === host.place.epoch) host.adopt(other.place)
+  const { place, database } = host
+  if (!isAdvised || place.host !== host.id || !database.isUp || running.some((one) => one !== host && one.isCandidate))
+    return
+  if (!database.hasAcknowledged()) world.acknowledged.delete(place.epoch)
+  host.adopt({ ...place, term: Math.max(termOf(place), ...terms) + 1, turn: place.turn + 1 })
+  host.tellOthers()
 }

@@ -21,6 +21,7 @@ export class Database {
   readonly log: Commit[]
   /** The length of the log when this database was made. Its backup has that much. */
   readonly base: number
+  readonly timeline: number
   readonly slots = new Set<string>()
   /** The receivers that are connected, by their names. */
   readonly streams = new Map<string, { host: Host; confirmed: number; isCatchingUp: boolean }>()
@@ -33,10 +34,6 @@ export class Database {
   /** The server does not start before this time. */
   downUntilMs = 0
   starts = 0
-  /** The position of the last write that a client was told of. */
-  acknowledged = 0
-  /** The database that a restore has opened in place of this one. */
-  successor: Database | null = null
   /** The setting of the keeper. It overrides that of a host that is alone. */
   setting = ''
   waitsForOwnDrives = false
@@ -48,13 +45,30 @@ export class Database {
   #reports: Record<NodeId, Report> = {}
   #parsed: { text: string; setting: StandbySetting } = { text: '', setting: { quorum: 0, names: [] } }
 
-  constructor(world: World, place: Place, machine: Host, log: Commit[]) {
+  constructor(world: World, place: Place, machine: Host, log: Commit[], timeline: number) {
+    this.timeline = timeline
     this.#world = world
     this.place = place
     this.machine = machine
     this.log = log
     this.base = log.length
-    world.databases.set(place.epoch, this)
+    world.databases.push(this)
+  }
+
+  /** The database that a restore has opened in place of this one. */
+  get successor(): Database | null {
+    return this.#world.successors.get(this.place.epoch) ?? null
+  }
+
+  /** Whether a failover has made it. */
+  get isPromoted(): boolean {
+    return this.place.forks?.at(-1)?.timeline === this.timeline
+  }
+
+  /** Whether the log up to `end` has every write that a client was told of in this epoch. */
+  hasAcknowledged(end = this.log.length): boolean {
+    const last = this.#world.acknowledged.get(this.place.epoch)
+    return last === undefined || (last.position <= end && this.log[last.position - 1] === last.commit)
   }
 
   /** If the host of the successor is gone before anybody hears of it, an operator may let this database go on. */
@@ -77,7 +91,7 @@ export class Database {
   tick(): void {
     const { machine, place } = this
     const { nowMs } = this.#world
-    const isHost = machine.place.epoch === place.epoch && machine.place.host === machine.id
+    const isHost = machine.place.host === machine.id && machine.database === this
     const isHeld = machine.lockedBy !== null && machine.lockedBy !== machine.id
     const mayRun = machine.isOn && !this.isDestroyed && (place.host === null || (isHost && !isHeld))
     if (this.isUp && !mayRun) this.stop(0)
@@ -99,7 +113,8 @@ export class Database {
 
   answers(host: Host): boolean {
     // A tunnel leads to the host that the node knows.
-    return this.isUp && host.place.host === this.place.host && this.#world.reaches(host, this.machine)
+    const isReached = host.place.host === this.place.host && (!this.place.isLeased || host.database === this)
+    return this.isUp && isReached && this.#world.reaches(host, this.machine)
   }
 
   read(): ServerState {
@@ -112,8 +127,8 @@ export class Database {
       roster: this.#roster,
       reports: this.#reports,
       setting: this.setting || (this.waitsForOwnDrives ? STANDBY : ''),
-      serverStart: String(this.starts),
-      timeline: this.place.epoch,
+      serverStart: `${this.timeline} ${this.starts}`,
+      timeline: this.timeline,
       flushed: this.log.length,
       streaming: positions(false),
       catchingUp: positions(true),

@@ -1,12 +1,16 @@
 /** A simulated host: its disks, its receiver, its clients, and a node that drives the real state machine. */
+import type { Fence } from '../../../src/main/cluster/known-cluster.ts'
 import { isLater, type Place } from '../../../src/main/config/metadata-place.ts'
+import { isFencedFrom } from '../../../src/main/mirror/failover/rules.ts'
 import type { Action } from '../../../src/main/mirror/log/actions.ts'
 import type { ClusterPlan } from '../../../src/main/mirror/log/keeper.ts'
 import { MirrorMachine } from '../../../src/main/mirror/log/machine.ts'
 import { mirrorSize, receiverName, settingText, type MirrorSize } from '../../../src/main/mirror/log/quorum.ts'
 import { setsOf } from '../../../src/main/mirror/log/roster.ts'
 import type { NodeId } from '../../../src/shared/ids.ts'
+import type { WalPlace } from '../../../src/shared/native/wal.ts'
 import type { Database } from './database.ts'
+import { keepStandby, sendHeartbeats, watchPrimary } from './failover.ts'
 import { LEASE_MS, type Process, type Work, type World } from './world.ts'
 
 /** So many commits reach a receiver in one tick. */
@@ -27,10 +31,12 @@ export class Host {
   /** Hosts on the same side of a partition reach each other. */
   side = 0
   streamBrokenUntilMs = 0
+  noHeartbeatsUntilMs = 0
 
   // On the disks
   place: Place
   lockedBy: NodeId | null = null
+  fence: Fence | null = null
   rosters: NodeId[][] = []
   /** How much of each database's log the drive holds. */
   readonly held = new Map<Database, number>()
@@ -43,6 +49,13 @@ export class Host {
   processes = 0
   confirmedMs = 0
   leaseUntilMs = 0
+  primaryLeaseUntilMs = 0
+  /** When its own look at the server was last answered, when the primary's host, and when it has last granted a lease. */
+  answeredMs = 0
+  heardMs = 0
+  grantedMs = 0
+  standby: { database: Database; position: number } | null = null
+  isCandidate = false
   isStarted = false
   isRestoring = false
   /** The node does not look at the server while it resumes. */
@@ -64,11 +77,23 @@ export class Host {
   }
 
   get database(): Database {
-    return this.#world.databases.get(this.place.epoch)!
+    const { epoch, forks } = this.place
+    return this.#world.databases.find(({ place }) => place.epoch === epoch && place.forks?.at(-1) === forks?.at(-1))!
+  }
+
+  get isFenced(): boolean {
+    return isFencedFrom(this.place, this.fence)
+  }
+
+  /** Where the timelines of an epoch end on the drive. */
+  endsIn(epoch: number): WalPlace[] {
+    const held = [...this.held].filter(([{ place }]) => place.epoch === epoch)
+    return held.map(([{ timeline }, position]) => ({ timeline, position }))
   }
 
   get serves(): boolean {
-    return this.isAwake && this.isStarted && this.lockedBy === null && this.#world.nowMs < this.leaseUntilMs
+    const untilMs = Math.min(this.leaseUntilMs, this.place.isLeased === true ? this.primaryLeaseUntilMs : Infinity)
+    return this.isAwake && this.isStarted && this.lockedBy === null && this.#world.nowMs < untilMs
   }
 
   start(): void {
@@ -78,25 +103,29 @@ export class Host {
     if (!world.nodes.includes(this)) return
     this.processes++
     this.machine = new MirrorMachine({ self: this.id, host: () => this.place.host })
-    this.confirmedMs = world.nowMs
-    this.leaseUntilMs = 0
-    this.isStarted = this.isRestoring = this.isResuming = false
+    this.confirmedMs = this.heardMs = this.grantedMs = world.nowMs
+    this.answeredMs = -Infinity
+    this.leaseUntilMs = this.primaryLeaseUntilMs = 0
+    this.isStarted = this.isRestoring = this.isResuming = this.isCandidate = false
+    this.standby = null
     if (this.place.host === this.id) this.database.waitsForOwnDrives = false
     this.#watching = world.spawn(this, this.#watch())
     for (const work of [this.#receive(), this.#watchOwnStream(), this.#write(), this.#askForNews()])
       world.spawn(this, work)
+    if (this.place.isLeased === true)
+      for (const work of [sendHeartbeats, keepStandby, watchPrimary]) world.spawn(this, work(world, this))
   }
 
   crash(): void {
     this.isOn = false
     this.#world.kill(this)
-    this.fence()
-    for (const database of this.#world.databases.values()) if (database.machine === this) database.stop(0)
+    this.disconnect()
+    for (const database of this.#world.databases) if (database.machine === this) database.stop(0)
   }
 
   /** Ends the stream of the log and the keeper's connection. */
-  fence(): void {
-    this.#stopReceiving()
+  disconnect(): void {
+    this.stopReceiving()
     if (this.database.lock?.host === this) this.database.lock = null
   }
 
@@ -105,8 +134,14 @@ export class Host {
     if (!isLater(place, this.place)) return
     const isRestore = place.epoch > this.place.epoch
     if (isRestore) this.crash()
+    const before = this.database
+    if (place.host !== this.place.host) this.heardMs = this.#world.nowMs
     this.place = place
-    if (!isRestore) return
+    if (!isRestore && this.database !== before && before.machine === this) {
+      before.isDestroyed = true
+      before.stop(0)
+    }
+    if (!isRestore) return this.lookNow()
     this.lockedBy = null
     this.rosters = []
     this.start()
@@ -142,10 +177,13 @@ export class Host {
       database.answers(this) && database.starts === starts && (!isKeeper || database.lock?.host === this)
     if (isKeeper) database.lock!.usedMs = world.nowMs
     yield* world.delay()
-    const isFenced = this.lockedBy !== null
+    if (this.database !== database) return false
+    this.answeredMs = world.nowMs
+    const isFenced = this.lockedBy !== null || this.isFenced
     if (!isFenced) this.rosters = setsOf(state.roster)
     const actions = this.machine.see({
       state,
+      place: this.place,
       nowMs: world.nowMs,
       plan: isKeeper ? this.#plan() : null,
       own: { epoch: state.roster.epoch, log_id: 0, region: '', host: this.place.host, is_short_of_room: false },
@@ -184,12 +222,12 @@ export class Host {
         return void this.#world.spawn(this, this.#changeRoster(action, database))
       case 'receive': {
         const name = receiverName(this.id, this.place.host)
-        if (this.#receiving?.name !== name) this.#stopReceiving()
-        this.#receiving = { database, name }
+        if (this.#receiving?.name !== name || this.#receiving.database !== database) this.stopReceiving()
+        if (!this.isFenced) this.#receiving = { database, name }
         return
       }
       case 'stop-receiving':
-        return this.#stopReceiving()
+        return this.stopReceiving()
     }
   }
 
@@ -233,7 +271,7 @@ export class Host {
     }
   }
 
-  #stopReceiving(): void {
+  stopReceiving(): void {
     const { database, name } = this.#receiving ?? {}
     if (database?.streams.get(name!)?.host === this) database.streams.delete(name!)
     this.#receiving = null
@@ -263,7 +301,7 @@ export class Host {
     const world = this.#world
     for (let starts = 0; ; yield 250) {
       const { database, machine } = this
-      if (this.place.host !== this.id) this.isStarted ||= database.hasBackup
+      if (this.place.host !== this.id) this.isStarted ||= database.hasBackup || database.isPromoted
       if (this.place.host !== this.id || !database.isUp) continue
       if (starts !== this.place.turn + 1) machine.lone.told(database.waitsForOwnDrives)
       starts = this.place.turn + 1
@@ -274,7 +312,11 @@ export class Host {
         if (action.kind === 'note-gap') this.hasGapNote = true
         else machine.lone.told((database.waitsForOwnDrives = action.waits))
       }
-      if (machine.lone.waits === true && own?.isCatchingUp === false) this.isStarted = database.hasBackup = true
+      if (machine.lone.waits !== true || own?.isCatchingUp !== false) continue
+      this.isStarted = true
+      // After a failover, the node serves before there is a backup of the new timeline.
+      const isDue = !database.isPromoted || (this.writtenMs === world.nowMs && this.serves && world.random.chance(0.3))
+      database.hasBackup ||= isDue
     }
   }
 
@@ -288,9 +330,20 @@ export class Host {
       if (position === null) continue
       this.leaseUntilMs = askedMs + LEASE_MS
       if (!serves) continue
-      const isLost = database.isReplaced && position >= database.successor!.base
+      const commit = database.log[position - 1]!
+      const isLost = database.isReplaced && database.successor!.log[position - 1] !== commit
       world.require(!isLost, `${this.id} has acknowledged a write that the restored database lacks`)
-      database.acknowledged = Math.max(database.acknowledged, position)
+      const last = world.acknowledged.get(database.place.epoch)
+      if (position > (last?.position ?? 0)) {
+        world.require(
+          database.hasAcknowledged(),
+          `${this.id} has written to a database that lacks an acknowledged write`,
+        )
+        world.acknowledged.set(database.place.epoch, { position, commit })
+      } else {
+        const isKept = world.databases.some(({ log }) => log[position - 1] === commit && log.includes(last!.commit))
+        world.require(isKept, `${this.id} has acknowledged a write that the new primary lacks`)
+      }
       this.writtenMs = world.nowMs
     }
   }

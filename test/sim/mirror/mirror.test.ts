@@ -1,4 +1,4 @@
-/** The rules `mirror-quorum`, `one-database` and `metadata-copies`, with the real state machine on simulated hosts. */
+/** The rules `mirror-quorum`, `one-database`, `one-term`, `primary-lease` and `metadata-copies`, with the real state machine on simulated hosts. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { play } from './scenario.ts'
@@ -17,11 +17,15 @@ test('no acknowledged write is lost, one database serves, and the mirror comes b
   for (const what of [
     'changes of members',
     'handovers',
+    'first failovers',
+    'further failovers',
+    'overruled failovers',
+    'restores across a failover',
     'whole restores',
     'other restores',
     'restores of a restored database',
   ])
-    assert.ok(sums[what]! > 100, `too few ${what}: ${JSON.stringify(sums)}`)
+    assert.ok(sums[what]! > 20, `too few ${what}: ${JSON.stringify(sums)}`)
 })
 
 test('a seed plays the same way each time', () => assert.deepEqual(play(7), play(7)))

@@ -1,6 +1,7 @@
 /** The clock, the network and the processes of a simulated cluster. */
+import type { Claim } from '../../../src/main/mirror/failover/rules.ts'
 import { Random } from '../../chaos/random.ts'
-import type { Database } from './database.ts'
+import type { Commit, Database } from './database.ts'
 import type { Host } from './host.ts'
 
 /** It yields the milliseconds that it waits. */
@@ -19,8 +20,14 @@ export const LEASE_MS = 5000
 export class World {
   readonly random: Random
   readonly nodes: Host[] = []
-  /** By their epochs. */
-  readonly databases = new Map<number, Database>()
+  /** In the order in which they were made. */
+  readonly databases: Database[] = []
+  /** By epoch: the last write that a client was told of. */
+  readonly acknowledged = new Map<number, { position: number; commit: Commit }>()
+  /** By epoch: the database that a restore has opened in its place. */
+  readonly successors = new Map<number, Database>()
+  /** The value of the Raft group. */
+  claim: Claim = { term: 0, candidate: null }
   readonly story: string[] = []
   readonly counts: Record<string, number> = {}
   nowMs = 0
@@ -42,7 +49,7 @@ export class World {
 
   tick(): void {
     this.nowMs += TICK_MS
-    for (const database of this.databases.values()) database.tick()
+    for (const database of this.databases) database.tick()
     this.#processes = this.#processes.filter(({ wakeMs }) => wakeMs < Infinity)
     const due = this.#processes.filter(({ host, wakeMs }) => wakeMs <= this.nowMs && host.isAwake)
     for (const process of this.random.some(due, due.length)) {

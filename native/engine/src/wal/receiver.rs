@@ -147,7 +147,8 @@ impl WalReceiver {
         let mut connection = connect(&source.login, &source.slot).await?;
         let (timeline, flushed) = server::identify(&mut connection, &source.expected).await?;
         let forks = server::forks(&mut connection, timeline).await?;
-        let held = records_by_drive(&self.drives).await;
+        let first_timeline = timeline.min(source.continues_timeline.unwrap_or(timeline));
+        let held = records_by_drive(&self.drives, Some(self.at(first_timeline, 0))).await;
         if let Some(since) = source.continues_timeline {
             let mut records = held.iter().flat_map(|(_, records)| records);
             let is_lacking = |record: &StoredWal| {
@@ -162,6 +163,14 @@ impl WalReceiver {
         // After a promotion, a slot may point to a segment that exists only in an earlier timeline.
         let first_segment = forks.last().map_or(0, |fork| segment_start(fork.position));
         let kept = server::oldest_kept(&mut connection, &source.slot).await?;
+        let mut records = held.iter().flat_map(|(_, records)| records);
+        let has_begun = records.any(|record| record.at.timeline == timeline);
+        if let Some(fork) = forks.last().filter(|_| !has_begun && kept < first_segment) {
+            match self.finish_timeline(source, fork, kept).await {
+                Err(error) if !server::is_file_missing(&error) => return Err(error),
+                _ => {}
+            }
+        }
         let kept = kept.max(first_segment);
         let backup = source.backup.filter(|(of, _)| *of == timeline);
         let backup = backup.map(|(_, position)| segment_start(position));
@@ -187,6 +196,46 @@ impl WalReceiver {
         };
         let connection = connect(&source.login, &source.slot).await?;
         self.stream(connection, source, timeline, start).await
+    }
+
+    fn at(&self, timeline: u32, position: u64) -> WalPosition {
+        WalPosition {
+            log: self.log,
+            timeline,
+            position,
+        }
+    }
+
+    /// Stores what the drives lack of the timeline before `fork`, so that a backup from before a failover stays restorable.
+    /// The new timeline has a copy of the segment with the fork. Does nothing if the drives' log ends before `kept`.
+    async fn finish_timeline(&self, source: &WalSource, fork: &Fork, kept: u64) -> Result<()> {
+        let from = self.at(fork.parent, kept.saturating_sub(1));
+        let held = records_by_drive(&self.drives, Some(from)).await;
+        let records = held.iter().flat_map(|(_, records)| records);
+        let ends = records.filter(|record| record.at.is_beside(from));
+        let until = segment_start(fork.position);
+        let Some(end) = ends.map(StoredWal::end).max().filter(|end| *end < until) else {
+            return Ok(());
+        };
+        let mut at = self.at(fork.parent, end);
+        let mut connection = connect(&source.login, &source.slot).await?;
+        server::identify(&mut connection, &source.expected).await?;
+        server::start_stream(&mut connection, &source.slot, at).await?;
+        let mut record = BytesMut::new();
+        while at.position < until {
+            let Streamed::Wal { start, data, .. } = connection.streamed().await? else {
+                continue;
+            };
+            require_start(start, at.position + record.len() as u64)?;
+            record.extend_from_slice(&data);
+            let bytes = record.len() as u64;
+            if record.len() >= MAX_RECORD_BYTES || at.position + bytes >= until {
+                self.store(StoredWal { at, bytes }, record.split().freeze())
+                    .await?;
+                at.position += bytes;
+            }
+        }
+        Ok(())
     }
 
     /// Continues at the last record of the drives. If they hold nothing behind `otherwise`, begins there.
@@ -242,18 +291,8 @@ impl WalReceiver {
             mut known,
             holders,
         } = start;
-        let command = format!(
-            "START_REPLICATION SLOT \"{}\" PHYSICAL {:X}/{:X} TIMELINE {timeline}",
-            source.slot,
-            received >> 32,
-            received & 0xffff_ffff,
-        );
-        connection.start_stream(&command).await?;
-        let mut at = WalPosition {
-            log: self.log,
-            timeline,
-            position: received + known.len() as u64,
-        };
+        server::start_stream(&mut connection, &source.slot, self.at(timeline, received)).await?;
+        let mut at = self.at(timeline, received + known.len() as u64);
         // A confirmation covers everything before its position. So confirm nothing until the drives hold the WAL that ends
         // there: a restore must see how far this node has confirmed.
         let mut has_end = !holders.is_empty();
@@ -274,11 +313,7 @@ impl WalReceiver {
                     end,
                     mut data,
                 } => {
-                    if start != received {
-                        return Err(Error::internal(format!(
-                            "Postgres sent the WAL from {start:X} on instead of {received:X}"
-                        )));
-                    }
+                    require_start(start, received)?;
                     received += data.len() as u64;
                     let repeated = known.len().min(data.len());
                     if known.split_to(repeated) != data[..repeated] {
@@ -327,6 +362,15 @@ impl WalReceiver {
         }
         Ok(())
     }
+}
+
+fn require_start(start: u64, expected: u64) -> Result<()> {
+    if start == expected {
+        return Ok(());
+    }
+    Err(Error::internal(format!(
+        "Postgres sent the WAL from {start:X} on instead of {expected:X}"
+    )))
 }
 
 /// Whether a record of an earlier timeline is part of the server's history.

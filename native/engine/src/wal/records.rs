@@ -8,6 +8,8 @@ use anvil_store::{DriveStore, ShardKey};
 use crate::error::Result;
 
 const PAGE: usize = 1000;
+/// The most bytes that a record can have.
+const LONGEST_RECORD_BYTES: u64 = 2 << 20;
 
 /// A position in the WAL. Positions of different timelines cannot be compared.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -21,6 +23,14 @@ impl WalPosition {
     /// Whether both are in the same timeline of the same log.
     pub(super) fn is_beside(self, other: WalPosition) -> bool {
         (self.log, self.timeline) == (other.log, other.timeline)
+    }
+
+    /// No record that begins before the result holds the byte at this position.
+    pub(super) fn earliest_record(self) -> WalPosition {
+        WalPosition {
+            position: self.position.saturating_sub(LONGEST_RECORD_BYTES),
+            ..self
+        }
     }
 }
 
@@ -67,10 +77,18 @@ pub(super) fn position_of(key: &ShardKey) -> Option<WalPosition> {
     })
 }
 
-/// All WAL records on the drive, in order. They are in the first bucket of its index, between the blobs of backups.
-pub async fn stored_wal(store: &DriveStore) -> Result<Vec<StoredWal>> {
+/// The WAL records on the drive, in order. They are in the first bucket of its index, between the blobs of backups.
+/// With `from`, only those of the same log that end behind it, or are of a later timeline.
+pub async fn stored_wal(store: &DriveStore, from: Option<WalPosition>) -> Result<Vec<StoredWal>> {
     let mut held = Vec::new();
-    let mut cursor = None;
+    let mut cursor = from.map(|from| {
+        // A listing begins behind its cursor.
+        let first = key(from.earliest_record());
+        let blob = u128::from_be_bytes(first.blob)
+            .saturating_sub(1)
+            .to_be_bytes();
+        ShardKey { blob, ..first }.as_cursor()
+    });
     loop {
         let (page, next) = store.list(cursor, PAGE, u64::MAX).await?;
         for record in &page {
@@ -78,10 +96,13 @@ pub async fn stored_wal(store: &DriveStore) -> Result<Vec<StoredWal>> {
                 return Ok(held);
             }
             if let Some(at) = position_of(&record.key).filter(|_| record.sealed) {
-                held.push(StoredWal {
-                    at,
-                    bytes: record.bytes,
-                });
+                let bytes = record.bytes;
+                let stored = StoredWal { at, bytes };
+                match from {
+                    Some(from) if at.log != from.log => return Ok(held),
+                    Some(from) if at.is_beside(from) && stored.end() <= from.position => {}
+                    _ => held.push(stored),
+                }
             }
         }
         if next.is_none() {

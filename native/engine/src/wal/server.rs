@@ -1,6 +1,7 @@
 //! What a receiver asks a server before it streams: its identity, its earlier timelines, and the receiver's slot.
 //! <https://www.postgresql.org/docs/18/protocol-replication.html>
 
+use super::records::WalPosition;
 use super::wire::Connection;
 use crate::error::{Error, Result};
 
@@ -73,6 +74,20 @@ pub(super) async fn oldest_kept(connection: &mut Connection, slot: &str) -> Resu
     }
     let kept = first(&rows, 1).and_then(position).map(segment_start);
     kept.ok_or_else(|| Error::internal("the replication slot keeps no WAL"))
+}
+
+pub(super) async fn start_stream(
+    connection: &mut Connection,
+    slot: &str,
+    from: WalPosition,
+) -> Result<()> {
+    let command = format!(
+        "START_REPLICATION SLOT \"{slot}\" PHYSICAL {:X}/{:X} TIMELINE {}",
+        from.position >> 32,
+        from.position & 0xffff_ffff,
+        from.timeline,
+    );
+    connection.start_stream(&command).await
 }
 
 pub(super) async fn drop_slot(connection: &mut Connection, slot: &str) -> Result<()> {

@@ -17,8 +17,6 @@ use crate::id::hex;
 const DRIVE_TIMEOUT: Duration = Duration::from_secs(30);
 /// [`StoredLogs::read`] stops at the first record that ends behind this many bytes.
 const READ_BYTES: usize = 4 << 20;
-/// The most bytes that a record can have. A read looks this far back for the record that holds its first byte.
-const LONGEST_RECORD_BYTES: u64 = 2 << 20;
 
 pub struct StoredLogs {
     drives: Arc<Drives>,
@@ -36,8 +34,9 @@ impl StoredLogs {
 
     /// Returns where each timeline of each log ends, and remembers the records for [`Self::read`].
     /// Fails if an open drive cannot be listed, because it may be the only one with the end.
-    pub async fn list(&self) -> Result<Vec<WalPosition>> {
-        let by_drive = records_by_drive(&self.drives).await;
+    /// With `from`, only the rest of that log is listed, in a time that does not grow with what is stored before it.
+    pub async fn list(&self, from: Option<WalPosition>) -> Result<Vec<WalPosition>> {
+        let by_drive = records_by_drive(&self.drives, from).await;
         if by_drive.len() < self.drives.stores().len() {
             return Err(Error::internal("a drive does not list its part of the log"));
         }
@@ -65,10 +64,7 @@ impl StoredLogs {
     /// drive's copy is used.
     pub async fn read(&self, from: WalPosition) -> Vec<u8> {
         let records = self.listed.lock().clone();
-        let earliest = WalPosition {
-            position: from.position.saturating_sub(LONGEST_RECORD_BYTES),
-            ..from
-        };
+        let earliest = from.earliest_record();
         let first = records.partition_point(|(record, _)| record.at < earliest);
         let mut bytes = Vec::new();
         for (record, store) in &records[first..] {
@@ -97,7 +93,7 @@ impl StoredLogs {
                     && (record.at.timeline, record.end()) > (from.timeline, from.position)
             })
         };
-        let by_drive = records_by_drive(&self.drives).await;
+        let by_drive = records_by_drive(&self.drives, None).await;
         let removing = by_drive.into_iter().map(|(store, held)| async move {
             let drive = store.drive();
             let old = held.iter().filter(|record| !is_kept(record));
@@ -117,9 +113,12 @@ impl StoredLogs {
 }
 
 /// The WAL records of each open drive, in order. Drives that fail or hang are left out.
-pub(super) async fn records_by_drive(drives: &Drives) -> Vec<(DriveStore, Vec<StoredWal>)> {
+pub(super) async fn records_by_drive(
+    drives: &Drives,
+    from: Option<WalPosition>,
+) -> Vec<(DriveStore, Vec<StoredWal>)> {
     let listing = drives.stores().into_iter().map(|store| async move {
-        match tokio::time::timeout(DRIVE_TIMEOUT, stored_wal(&store)).await {
+        match tokio::time::timeout(DRIVE_TIMEOUT, stored_wal(&store, from)).await {
             Ok(Ok(held)) => Some((store, held)),
             failure => {
                 let why = failure.map(|result| result.map(drop));

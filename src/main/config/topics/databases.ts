@@ -90,8 +90,8 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
       group: 'Databases',
       shared: true,
       meaning:
-        'How many other hosts keep a standby of the embedded Postgres, to take it over when its host stops. ' +
-        'With 0, this host keeps no standby, and does not hand the database over when it stops.',
+        'How many other hosts keep a standby of the embedded Postgres, to take it over when its host stops or is lost. ' +
+        'With 0, this host keeps no standby, and if it runs the database, there is neither a handover at its stop nor a failover.',
       shown: '2',
       read: (text) => form.integer(text, 0, 2),
       unset: 2,

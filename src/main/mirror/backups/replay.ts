@@ -12,6 +12,7 @@ import type { MirrorHost } from '../host.ts'
 import { caughtUp } from '../log/receiver.ts'
 import { flushedPosition, rosterTable, withCommit } from '../log/roster-table.ts'
 import type { ServerWatch } from '../log/server-watch.ts'
+import { lsnText } from '../log/timelines.ts'
 import { databaseOf, startRecovery, writeLog } from './recovery-folder.ts'
 import { originOf, readStoredBackup, type StoredBackup } from './stored-backups.ts'
 
@@ -55,8 +56,8 @@ export async function replay(
   } catch (error) {
     return failureOf(error)
   } finally {
-    // A restore that has locked this node reads from the same list.
-    if (cluster.lockedBy === null) native.forgetListedWal()
+    // A restore or a failover that has stopped this node's receiver reads from the same list.
+    if (cluster.lockedBy === null && source.receiver.log !== null) native.forgetListedWal()
     await server.remove()
   }
 }
@@ -104,6 +105,3 @@ async function* untilAborted(chunks: AsyncIterable<Buffer>, signal: AbortSignal)
     yield chunk
   }
 }
-
-const lsnText = (position: number): string =>
-  `${Math.floor(position / 2 ** 32).toString(16)}/${(position % 2 ** 32).toString(16)}`

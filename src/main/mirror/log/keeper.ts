@@ -50,6 +50,8 @@ export interface KeeperOptions {
   liveness: Liveness
   /** The node that runs the server, if it is the embedded Postgres. */
   host(): NodeId | null
+  /** Whether a failover with only these members would wait for all leases that the host has issued. */
+  coversLease(members: readonly NodeId[]): boolean
 }
 
 /** A roster with only the live receivers, and the setting for it. */
@@ -102,6 +104,8 @@ export class Keeper {
     if (this.#committing !== null) return { actions, isBusy: true }
     // Such a commit would wait until a receiver is back.
     if (this.#live(current.names) < current.quorum) return { actions, isBusy: false }
+    if (isApplied && roster.previous !== null && !this.#options.coversLease(roster.members))
+      return { actions, isBusy: true }
     // A roster that can be read may still be unconfirmed, as after a crash. Another commit makes sure.
     const change = !isApplied ? {} : roster.previous === null ? this.#nextChange(look) : { previous: null }
     if (change === null) return { actions, isBusy: roster.invited.length > 0 }
@@ -170,7 +174,9 @@ export class Keeper {
   #members({ state: { roster, reports }, nowMs }: KeeperLook, plan: ClusterPlan): Partial<Roster> {
     const { liveness, host } = this.#options
     const size = this.#steadySize(plan.size, nowMs)
-    const isLeaving = (nodeId: NodeId): boolean => reports[nodeId]?.is_leaving === true
+    // A node's last report may have been committed after the node had left the roster.
+    const isLeaving = (nodeId: NodeId): boolean =>
+      reports[nodeId]?.is_leaving === true && [...roster.members, ...roster.invited].includes(nodeId)
     const awayMs = (nodeId: NodeId): number => liveness.awayMs(this.#name(nodeId))
     const isLive = (nodeId: NodeId): boolean => liveness.isLive(this.#name(nodeId))
     const known = new Map(plan.candidates.map((one) => [one.nodeId, one]))

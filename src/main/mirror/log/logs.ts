@@ -49,6 +49,8 @@ export class MirrorLogs {
   /** False while this node is alone with the embedded Postgres, and has never invited another one. */
   isWatching = false
   isHandingOver = false
+  /** Why this node's last attempt at a failover has had no result, or ''. */
+  failoverFailure = ''
   readonly #node: MirrorHost
   readonly #place: DatabasePlace
   readonly #pair: ServerPair
@@ -115,8 +117,14 @@ export class MirrorLogs {
     for (const watch of [this.regional, ...this.mirrored]) {
       const name = this.#place.host === null ? `the database ${describe(watch.server)}` : 'the database'
       const { failure, state, awaited } = watch
+      const noFailover = this.failoverFailure === '' ? '' : ` There is no failover yet: ${this.failoverFailure}.`
       if (failure !== '')
-        return `${name} does not answer (${failure}). If its host is lost, run \`anvil admin metadata restore\``
+        return `${name} does not answer (${failure}).${noFailover} If its host is lost, run \`anvil admin metadata restore\``
+      if (this.#place.isFenced)
+        return (
+          `a failover has begun on ${calls.nameOf(cluster.fence!.by)}. If it does not end because ` +
+          'most hosts of the mirror are gone, run `anvil admin metadata resume --missing-hosts-are-off`'
+        )
       if (!watch.facts!.hasRoster && cluster.content?.isMirrored === true && drives.open().length > 0)
         return `${name} is empty. Run \`anvil admin metadata restore\`, or correct its URL`
       if (watch.isReplaced) return `a restore has replaced ${name}: name the new servers in the settings of this node`
@@ -165,6 +173,7 @@ export class MirrorLogs {
       node,
       side,
       server,
+      place,
       databases: Object.values(this.databases),
       host: () => place.host,
       isHandingOver: () => this.isHandingOver,

@@ -3,10 +3,12 @@
  * the time, and returns actions. server-watch.ts and lone-log.ts drive it in a node, and test/sim/mirror in a simulator.
  */
 import type { NodeId } from '../../../shared/ids.ts'
+import { termOf, type Place } from '../../config/metadata-place.ts'
 import type { Action } from './actions.ts'
 import { Keeper, type KeeperLook } from './keeper.ts'
 import { Liveness } from './liveness.ts'
 import { LoneCommits } from './lone-commits.ts'
+import { PrimaryLease } from './primary-lease.ts'
 import { parseSetting, receiverName } from './quorum.ts'
 import { setsOf, type Report, type Roster, type ServerState } from './roster.ts'
 
@@ -17,7 +19,8 @@ export interface MachineOptions {
 }
 
 export interface Look extends KeeperLook {
-  /** Whether a restore has locked this node, or has replaced the server (rule `one-database`). */
+  place: Place
+  /** Whether a restore or a failover has stopped this node, or has replaced the server (rules `one-database` and `one-term`). */
   isFenced: boolean
   /** Whether the connection of this look holds the keeper's lock. */
   isKeeper: boolean
@@ -41,12 +44,24 @@ export class MirrorMachine {
   /** Whether the keeper has more steps to take. */
   isBusy = false
   readonly #options: MachineOptions
+  #lease: { place: Place; lease: PrimaryLease } | null = null
   #isLeaving = false
   #isReporting = false
 
   constructor(options: MachineOptions) {
     this.#options = options
-    this.keeper = new Keeper({ liveness: this.liveness, host: options.host })
+    this.keeper = new Keeper({
+      liveness: this.liveness,
+      host: options.host,
+      coversLease: (members) => this.#lease?.lease.isCoveredBy(members) ?? true,
+    })
+  }
+
+  /** The lease of this node as the host of the database. Each place begins without grants. */
+  leaseIn(place: Place, nowMs: number): PrimaryLease {
+    const known = this.#lease
+    if (known?.place.turn === place.turn && termOf(known.place) === termOf(place)) return known.lease
+    return (this.#lease = { place, lease: new PrimaryLease(nowMs) }).lease
   }
 
   see(look: Look): Action[] {
@@ -54,6 +69,7 @@ export class MirrorMachine {
     this.state = state
     this.isBusy = false
     this.liveness.see(state, nowMs, LOOK_GAP_MS)
+    if (look.isKeeper && this.#isHost && look.place.isLeased === true) this.leaseIn(look.place, nowMs).see(state)
     if (look.isFenced) return [{ kind: 'stop-receiving' }]
     // The keeper comes first. After a restart of the server, it may have to raise the quorum before this node confirms.
     return [...this.#keep(look), this.#receive(look)]

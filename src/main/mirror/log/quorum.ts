@@ -53,6 +53,10 @@ export interface StandbySetting {
 export const settingText = ({ quorum, names }: StandbySetting): string =>
   quorum === 0 ? '' : `ANY ${quorum} (${names.toSorted().join(', ')})`
 
+/** @param settings the content of postgresql.auto.conf */
+export const withSetting = (settings: string, setting: StandbySetting): string =>
+  `${settings.replaceAll(/^synchronous_standby_names = .*\n/gm, '')}synchronous_standby_names = '${settingText(setting)}'\n`
+
 /** Returns null for a value that somebody else has set. */
 export function parseSetting(text: string): StandbySetting | null {
   // A host that is alone with the embedded Postgres sets its bare name (lone-log.ts).

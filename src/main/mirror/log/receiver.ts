@@ -18,23 +18,33 @@ export class Receiver {
   #position = 0
   /** The last position at which a copy of the log is known to be damaged. */
   #damagedAt = -1
+  #stopping: Promise<void> | null = null
+  readonly #isFenced: () => boolean
 
-  constructor(native: Native) {
+  /** @param isFenced a fence may come between the decision to receive and `run` */
+  constructor(native: Native, isFenced: () => boolean = () => false) {
     this.#native = native
+    this.#isFenced = isFenced
   }
 
   /** Receives this log from now on. A stream that works is not restarted for a new backup. */
   async run(start: WalStart): Promise<void> {
+    if (this.#stopping !== null) await this.#stopping
     const running = this.#running?.start
     const ignored = this.isFailing ? {} : { backup: null, continuesTimeline: null }
     if (running !== undefined && isDeepStrictEqual({ ...running, ...ignored }, { ...start, ...ignored })) return
     await this.stop()
+    if (this.#isFenced()) return
     this.#native.startWal(start)
     this.#running = { log: start.log, start }
   }
 
   /** When this resolves, nothing more is confirmed to the server. */
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    return (this.#stopping ??= this.#stop().finally(() => (this.#stopping = null)))
+  }
+
+  async #stop(): Promise<void> {
     if (this.#running === null) return
     this.status()
     await this.#native.stopWal(this.#running.log)

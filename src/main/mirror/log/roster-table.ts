@@ -8,6 +8,7 @@ import type { StoredBackup } from '../backups/stored-backups.ts'
 import type { Report, Roster, ServerState } from './roster.ts'
 
 export const SERVER_START = 'extract(epoch FROM pg_postmaster_start_time())::text'
+export const SERVER_TIMELINE = `('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int4`
 export const SETTINGS_LOADED = 'extract(epoch FROM pg_conf_load_time())::text'
 
 const prefixOf = (side: Side): string => (side === 'global' ? 'global_' : '')
@@ -34,7 +35,7 @@ export async function readState(client: ClientBase, side: Side, knownDigest: str
         current_setting('synchronous_standby_names') AS setting,
         current_setting('default_transaction_read_only')::bool AS "isReadOnly",
         ${SERVER_START} AS "serverStart", ${SETTINGS_LOADED} AS "settingsLoaded",
-        ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int4 AS timeline,
+        ${SERVER_TIMELINE} AS timeline,
         (pg_current_wal_flush_lsn() - '0/0')::float8 AS flushed,
         ${standbys('flush_lsn', 'streaming')} AS streaming, ${standbys('sent_lsn', 'catchup')} AS "catchingUp",
         ${standbys('replay_lsn', 'streaming')} AS replayed,

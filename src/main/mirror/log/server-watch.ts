@@ -12,8 +12,10 @@ import { withClient } from '../../postgres/connection.ts'
 import { pauseAmong } from '../../tasks/background.ts'
 import { newestOf, originOf, type StoredBackup } from '../backups/stored-backups.ts'
 import type { MirrorHost } from '../host.ts'
+import type { DatabasePlace } from '../place/database-place.ts'
 import type { Action } from './actions.ts'
 import type { ClusterPlan, KeeperLook } from './keeper.ts'
+import { leaseClockMs } from './lease-clock.ts'
 import { MirrorMachine } from './machine.ts'
 import { mirrorSize, receiverName } from './quorum.ts'
 import { Receiver } from './receiver.ts'
@@ -26,6 +28,7 @@ export interface ServerWatchOptions {
   node: MirrorHost
   side: Side
   server: ClientConfig
+  place: Pick<DatabasePlace, 'current' | 'isFenced'>
   /** The node that runs the server, if it is the embedded Postgres. */
   host(): NodeId | null
   /** null until the node has found its peers. */
@@ -93,6 +96,7 @@ export class ServerWatch {
   failure = 'it was not asked yet'
   isKeeper = false
   lookedMs = Number.NEGATIVE_INFINITY
+  answeredMs = Number.NEGATIVE_INFINITY
   readonly #options: ServerWatchOptions
   #connection: Connection | null = null
   #turn: Promise<void> = Promise.resolve()
@@ -106,7 +110,7 @@ export class ServerWatch {
     this.side = options.side
     this.server = options.server
     this.#options = options
-    this.receiver = new Receiver(options.node.native)
+    this.receiver = new Receiver(options.node.native, () => options.place.isFenced)
     this.machine = new MirrorMachine({ self: options.node.nodeId, host: options.host })
   }
 
@@ -164,6 +168,7 @@ export class ServerWatch {
       try {
         await this.#look()
         this.failure = ''
+        this.answeredMs = performance.now()
       } catch (error) {
         this.failure = (error as Error).message
         this.#disconnect()
@@ -239,14 +244,16 @@ export class ServerWatch {
     if (state.settingsLoaded !== facts.settingsLoaded) connection.factsMs = Number.NEGATIVE_INFINITY
     if (host() === null) this.#seenObstacle ||= facts.obstacle
     this.backups = state.backups ?? this.backups
-    const { isReplaced, logOf, own, isHandingOver } = this.#options
-    const isFenced = isReplaced(logOf(facts, state.roster), state.roster) || node.cluster.lockedBy !== null
+    const { place, isReplaced, logOf, own, isHandingOver } = this.#options
+    const isFenced =
+      isReplaced(logOf(facts, state.roster), state.roster) || node.cluster.lockedBy !== null || place.isFenced
     // `seen` reads the state through this watch.
     this.machine.state = state
     if (!isFenced) seen(state)
     const actions = this.machine.see({
       state,
-      nowMs: performance.now(),
+      place: place.current,
+      nowMs: leaseClockMs(),
       plan: this.#plan(),
       own: own(state.roster),
       isHandingOver: isHandingOver(),
@@ -298,7 +305,7 @@ export class ServerWatch {
     )
     if (isConfirmed && change.members !== undefined)
       node.logger.info({ database: side, members: change.members }, 'other nodes receive the log of the metadata now')
-    for (const nodeId of keeper.rosterChanged(isConfirmed, performance.now()))
+    for (const nodeId of keeper.rosterChanged(isConfirmed, leaseClockMs()))
       void wake(nodeId).then((canReceive) => canReceive || keeper.declined(nodeId))
   }
 

@@ -4,12 +4,13 @@
  */
 import type { ClientConfig } from 'pg'
 import type { NodeId } from '../../../shared/ids.ts'
+import { monotonicMs } from '../../../shared/monotonic.ts'
 import { isOverridden, namedServers } from '../../config/kept-settings.ts'
-import { isLater, readPlace, serversOf, writePlace, type Place } from '../../config/metadata-place.ts'
+import { isLater, readPlace, serversOf, termOf, writePlace, type Place } from '../../config/metadata-place.ts'
 import { forgetExternalDatabases, refuseEmbeddedAfterMove } from '../../directory/external-databases.ts'
 import { clientConfigOfUrl } from '../../postgres/connection.ts'
 import { postgresAccount } from '../../postgres/embedded/account.ts'
-import { hasDatabase, retireDatabase } from '../../postgres/embedded/data-folder.ts'
+import { hasDatabase, retireDatabase, supersedeDatabase } from '../../postgres/embedded/data-folder.ts'
 import { makeFolders, postgresLayout, socketPath } from '../../postgres/embedded/layout.ts'
 import {
   EMBEDDED_DATABASES,
@@ -17,7 +18,9 @@ import {
   startEmbeddedPostgres,
   type EmbeddedPostgres,
 } from '../../postgres/embedded/supervisor.ts'
+import { isFencedFrom } from '../failover/rules.ts'
 import type { MirrorHost } from '../host.ts'
+import { PRIMARY_LEASE_MS } from '../log/primary-lease.ts'
 import { installPendingDatabase, removeIncoming } from './incoming.ts'
 
 export class DatabasePlace {
@@ -32,11 +35,15 @@ export class DatabasePlace {
   onMoved: () => Promise<void> = () => Promise.resolve()
   /** Called before the process starts again, whatever the reason. */
   beforeRestart: () => Promise<void> = () => Promise.resolve()
-  /** Called when the node has gone over to the database of a handover. */
-  onHandedOver: () => void = () => {}
+  /** Called when the node has gone over to the place of a handover or a failover. */
+  onChanged: () => void = () => {}
   readonly #node: MirrorHost
   readonly #restart: () => void
   #current: Place
+  /** The place that the tunnel or the own Postgres was opened for. */
+  #opened: Place
+  /** Whether a failover has replaced this node's database, and is known to have all its acknowledged commits. */
+  #isSuperseded = false
   #hasMoved = false
   #isOpen = false
   #isOffered = false
@@ -51,7 +58,7 @@ export class DatabasePlace {
     const kept = readPlace(stateDir)
     const host = globalDatabaseUrl === null ? node.nodeId : null
     this.isOverridden = kept !== null && isOverridden(kept, process.env)
-    this.#current = kept?.place ?? { epoch: 0, turn: 0, host, urls: null, replacedLogs: [] }
+    this.#opened = this.#current = kept?.place ?? { epoch: 0, turn: 0, host, urls: null, replacedLogs: [] }
     this.servers =
       globalDatabaseUrl !== null && regionalDatabaseUrl !== null
         ? { global: clientConfigOfUrl(globalDatabaseUrl), regional: clientConfigOfUrl(regionalDatabaseUrl) }
@@ -59,6 +66,7 @@ export class DatabasePlace {
             global: embeddedClientConfig(stateDir, EMBEDDED_DATABASES.global),
             regional: embeddedClientConfig(stateDir, EMBEDDED_DATABASES.regional),
           }
+    node.gate.needsPrimaryLease = this.host !== null && this.#current.isLeased === true
     node.cluster.on('change', () => this.#followAddresses())
   }
 
@@ -70,6 +78,12 @@ export class DatabasePlace {
   get host(): NodeId | null {
     const { config, nodeId } = this.#node
     return config.globalDatabaseUrl === null ? (this.#current.host ?? nodeId) : null
+  }
+
+  /** Whether a failover has fenced this node from the database that it reaches now (rule `one-term`). */
+  get isFenced(): boolean {
+    const reached = this.#opened.host === this.#current.host ? this.#current : this.#opened
+    return this.host !== null && isFencedFrom(reached, this.#node.cluster.fence)
   }
 
   /** Whether this node should run the database of its cluster, but has none. */
@@ -106,20 +120,30 @@ export class DatabasePlace {
     const isRestore = place.epoch > this.#current.epoch
     this.#hasMoved = !isRestore && place.host === null
     this.isOutdated ||= isRestore || this.#hasMoved || this.host === null
+    const term = termOf(this.#current)
+    if (isRestore || this.#current.host === this.#node.nodeId)
+      this.#isSuperseded = !isRestore && termOf(place) > term && cluster.content?.resumedTerm !== term
+    // There is no failover before every node has stored this, so the first lease needs no grants.
+    if (place.isLeased === true && this.#current.isLeased !== true && place.group === undefined)
+      gate.primaryLeaseRenewed({ monotonicMs: monotonicMs(), wallMs: Date.now() }, PRIMARY_LEASE_MS)
     this.#current = place
+    gate.needsPrimaryLease = this.host !== null && place.isLeased === true
     if (this.isOutdated) gate.mode = 'locked'
     if (isRestore) cluster.update({ lockedBy: null, rosters: {} })
     return true
   }
 
   /**
-   * Goes over to a later place. After a handover, the node goes on. After a restore or a move to other servers, its
+   * Goes over to a later place. After a handover or a failover, the node goes on. After a restore or a move to other servers, its
    * caches and connections are of no use, so it starts again.
    */
   async adopt(place: Place): Promise<void> {
+    const { host } = this.#current
     if (!this.keep(place)) return
-    if (this.isOutdated) await this.restart()
-    else if (this.#isOpen) await this.whileStopped(() => Promise.resolve()).then(this.onHandedOver)
+    if (this.isOutdated) return this.restart()
+    if (!this.#isOpen) return
+    if (place.host !== host) await this.whileStopped(() => Promise.resolve())
+    this.onChanged()
   }
 
   /** Starts the process again, so that it uses the stored place. */
@@ -177,12 +201,8 @@ export class DatabasePlace {
   async #open(signal?: AbortSignal): Promise<void> {
     const { config, nodeId, logger, gate } = this.#node
     const { stateDir, databaseConnections } = config
-    const { host, urls } = this.#current
-    const isElsewhere = !this.isOverridden && (host === null ? urls !== null : host !== nodeId)
-    if (isElsewhere && hasDatabase(stateDir)) {
-      const folder = await retireDatabase(stateDir)
-      logger.warn({ folder }, 'the metadata is elsewhere now. Delete the old database when you have seen your objects')
-    }
+    for (let cleared: Place | null = null; cleared !== this.#current;) await this.#clearFor((cleared = this.#current))
+    this.#opened = this.#current
     this.#isOpen = true
     if (this.host === null) return
     refuseEmbeddedAfterMove(stateDir)
@@ -194,9 +214,22 @@ export class DatabasePlace {
     this.embedded = await startEmbeddedPostgres({ stateDir, logger, connections: databaseConnections.total, signal })
   }
 
+  /** Puts this node's database aside, if the place has another one. */
+  async #clearFor({ host, urls }: Place): Promise<void> {
+    const { config, nodeId, logger } = this.#node
+    const isElsewhere = !this.isOverridden && (host === null ? urls !== null : host !== nodeId)
+    if (!isElsewhere || !hasDatabase(config.stateDir)) return
+    if (this.#isSuperseded && host !== null) {
+      logger.warn({ host }, 'a failover has moved the database to another node')
+      return supersedeDatabase(config.stateDir)
+    }
+    const folder = await retireDatabase(config.stateDir)
+    logger.warn({ folder }, 'the metadata is elsewhere now. Delete the old database when you have seen your objects')
+  }
+
   async #stop(): Promise<void> {
     this.#isOpen = false
-    await this.embedded?.stop()
+    await (this.#isSuperseded && this.host !== this.#node.nodeId ? this.embedded?.abandon() : this.embedded?.stop())
     this.embedded = null
   }
 

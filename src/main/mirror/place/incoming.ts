@@ -1,4 +1,4 @@
-/** A restore or a handover leaves its database in a folder of its own, until the node has stored the new place. */
+/** A restore, a failover or a handover leaves its database in a folder of its own, until the node has stored the new place. */
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { readPlace, type Place } from '../../config/metadata-place.ts'
@@ -8,8 +8,8 @@ import { postgresLayout } from '../../postgres/embedded/layout.ts'
 const PREFIX = 'incoming-'
 
 /** The folder of the database that this node will run in this place. */
-export const incomingFolder = (stateDir: string, { epoch, turn }: Place): string =>
-  join(postgresLayout(stateDir).home, `${PREFIX}${epoch}-${turn}`)
+export const incomingFolder = (stateDir: string, { epoch, term, turn }: Place): string =>
+  join(postgresLayout(stateDir).home, `${PREFIX}${epoch}-${turn}${term === undefined ? '' : `-${term}`}`)
 
 /** The folder with the database of the stored place, or null if there is none to install. */
 export function pendingDatabase(stateDir: string): string | null {

@@ -1,7 +1,8 @@
-/** Puts together the standbys and both sides of a handover, and says what becomes of the database when this node stops. */
+/** Puts together the standbys, handovers and failovers, and says what becomes of the database when this node stops. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NodeId } from '../../../shared/ids.ts'
 import { callKind } from '../../cluster/calls.ts'
+import { Failover } from '../failover/failover.ts'
 import type { MirrorParts } from '../host.ts'
 import { OwnStandby } from '../standby/own-standby.ts'
 import { Standbys } from '../standby/standbys.ts'
@@ -20,6 +21,7 @@ const POLL_MS = 200
 export class Succession {
   readonly standbys: Standbys
   readonly handover: Handover
+  readonly failover: Failover
   readonly #parts: MirrorParts
   readonly #standby: OwnStandby
   readonly #takeover: Takeover
@@ -28,12 +30,21 @@ export class Succession {
     this.#parts = parts
     this.#standby = new OwnStandby(parts)
     this.#takeover = new Takeover(parts, this.#standby)
-    this.standbys = new Standbys(parts)
+    this.standbys = new Standbys(parts, (ready) => this.failover.readiness.obstacle(ready))
     this.handover = new Handover(parts, this.#standby, this.standbys)
+    this.failover = new Failover(parts, {
+      standby: this.#standby,
+      ready: () => this.standbys.ready,
+      isHandingOver: () => this.handover.isSwitching,
+      journal: () => this.handover.journal,
+    })
     parts.node.calls.handle(IS_STOPPING, () => this.#standby.isStopping)
     parts.place.beforeRestart = () => this.stop()
-    // Commits may wait for this node's receiver, whose name has changed.
-    parts.place.onHandedOver = () => void parts.logs.look()
+    parts.place.onChanged = () => {
+      // Commits may wait for this node's receiver, whose name has changed.
+      void parts.logs.look()
+      this.failover.placeChanged()
+    }
   }
 
   /**
@@ -45,16 +56,16 @@ export class Succession {
     const beganMs = performance.now()
     this.#standby.isStopping = true
     this.standbys.stop()
-    await this.#takeover.settled()
+    await Promise.all([this.failover.leave(), this.#takeover.settled()])
     if (node.cluster.nodeIds.length === 0 || place.host !== node.nodeId) return
     await this.#handOver(beganMs)
     if (place.host === node.nodeId)
       await this.#untilOthersHaveGone(Math.min(performance.now() + OTHERS_MS, beganMs + LEAVE_MS))
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.standbys.stop()
-    return this.#standby.stop()
+    await Promise.all([this.failover.stop(), this.#standby.stop()])
   }
 
   /** Tries each standby that is ready, or soon will be. */

@@ -58,11 +58,15 @@ export class Takeover {
       }),
     )
     node.calls.handle(FINISH, ({ place: next, end, settings }) =>
-      standby.consume(async (server) => {
+      standby.use(async (server, discard) => {
         this.#finishedMs = performance.now()
-        await server.replay(end + 1, AbortSignal.timeout(FINISH_MS))
-        await server.becomeDatabase(incomingFolder(node.config.stateDir, next), settings)
-        this.#finishedMs = performance.now()
+        try {
+          await server.replay(end + 1, AbortSignal.timeout(FINISH_MS))
+          await server.becomeDatabase(incomingFolder(node.config.stateDir, next), settings)
+          this.#finishedMs = performance.now()
+        } finally {
+          await discard()
+        }
       }),
     )
     // The standby goes by itself when nobody wants it any more.

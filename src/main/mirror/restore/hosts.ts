@@ -3,8 +3,9 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import type { DriveId, NodeId } from '../../../shared/ids.ts'
 import type { Native } from '../../../shared/native.ts'
 import type { LogPlace } from '../../../shared/native/wal.ts'
-import { isLater, type Place } from '../../config/metadata-place.ts'
+import { isLater, termOf, type Place } from '../../config/metadata-place.ts'
 import type { MirrorHost } from '../host.ts'
+import { readFromHosts } from '../log/host-logs.ts'
 import { untilDriveAnswers } from './drive-connections.ts'
 import { mayUnlock, type Attendance } from './fencing.ts'
 import {
@@ -13,7 +14,6 @@ import {
   LOCK,
   lockedText,
   NOTE_TIMELINE,
-  READ_LOG,
   TIMELINE_MARK,
   UNLOCK,
   type HostState,
@@ -154,28 +154,19 @@ export class RestoreHosts implements Attendance {
   }
 
   /** Reads the next part of a log from any host that has it. The result is empty at a gap, and at the end. */
-  async readLog(from: LogPlace): Promise<Buffer> {
-    const { calls, nodeId: self } = this.#node
-    const holders = [...this.endsOf(from.log)]
-      .filter(([, ends]) =>
-        ends.some(({ timeline, position }) => timeline === from.timeline && position > from.position),
-      )
-      .toSorted(([a], [b]) => Number(b === self) - Number(a === self))
-    for (const [nodeId] of holders) {
-      const bytes = await calls.call(nodeId, READ_LOG, from)
-      if (bytes.length > 0) return bytes
-    }
-    return Buffer.alloc(0)
+  readLog(from: LogPlace): Promise<Buffer> {
+    return readFromHosts(this.#node, this.endsOf(from.log), from)
   }
 
   /**
-   * Chooses a timeline above all that a restore has used, and records it on the drives. Even a failed restore can leave
-   * a log with this number on them.
+   * Chooses a timeline above all that a restore or a failover has used, and records it on the drives. Even a failed restore
+   * can leave a log with this number on them.
    */
   async nextTimeline(log: number, least: number, warn: (line: string) => void): Promise<number> {
     const marks = [...this.#locked.values()].flatMap(({ drives }) => Object.values(drives))
     const used = [...this.endsOf(log).values()].flat().map(({ timeline }) => timeline)
-    const next = Math.max(least, ...used, ...marks.map((its) => Number(its[TIMELINE_MARK] ?? 0))) + 1
+    const terms = [termOf(this.place), ...[...this.#locked.values()].map(({ fencedTerm = 0 }) => fencedTerm)]
+    const next = Math.max(least, ...used, ...terms, ...marks.map((its) => Number(its[TIMELINE_MARK] ?? 0))) + 1
     for (const its of marks) its[TIMELINE_MARK] = String(next)
     for (const nodeId of this.present) (await this.#node.calls.call(nodeId, NOTE_TIMELINE, next)).forEach(warn)
     return next

@@ -75,7 +75,7 @@ export async function matchRowsToDrives(options: MatchOptions, servers: Recovere
     if (neededEpoch !== null) await metadata.stamps.beginEpoch(neededEpoch)
     const missingDrives = known.filter(({ driveId }) => !drives.includes(driveId)).length
     const isAlone = (await metadata.nodes.list()).length <= 1
-    const hasEverything = ({ isLogWhole, backup, roster }: RecoveredServers['regional']): boolean => {
+    const hasEverything = ({ isLogWhole, backup, replayed, roster }: RecoveredServers['regional']): boolean => {
       const { log, own } = originOf(backup)
       if (!isLogWhole || roster.epoch < hosts.place.epoch) return false
       if (own === null && isAlone && roster.members.length <= 1)
@@ -85,7 +85,7 @@ export async function matchRowsToDrives(options: MatchOptions, servers: Recovere
         )
       const evidence = [...hosts.endsOf(log)].map(([nodeId, ends]) => ({
         ...evidenceOf(nodeId, known, hosts.drivesOf(nodeId)),
-        hasLog: ends.some(({ timeline }) => timeline === backup.start.timeline),
+        hasLog: ends.some(({ timeline }) => replayed.includes(timeline)),
       }))
       return isWitnessed(roster, evidence)
     }

@@ -9,6 +9,7 @@ import { describe, withClient } from '../../postgres/connection.ts'
 import { hasDatabase } from '../../postgres/embedded/data-folder.ts'
 import { BACKUPS_MARK, GAP_MARK } from '../backups/stored-backups.ts'
 import type { MirrorParts } from '../host.ts'
+import { READ_LOG } from '../log/host-logs.ts'
 import { DATABASE_MARK } from '../place/settled.ts'
 import { lockRefusal } from './fencing.ts'
 
@@ -35,6 +36,8 @@ export interface LockedHost {
   ends: LogPlace[]
   /** How long ago the node has last confirmed a commit, at least. */
   silentMs: number
+  /** The last term for which a failover has fenced the node. */
+  fencedTerm?: number
 }
 
 type ShardPage = Awaited<ReturnType<Native['listShards']>>
@@ -45,7 +48,6 @@ export const DESCRIBE = callKind<null, HostState>('restore/describe', 10_000)
 export const LOCK = callKind<Place, LockedHost>('restore/lock', DRIVES_MS)
 /** The input is the node whose lock ends. */
 export const UNLOCK = callKind<NodeId, void>('restore/unlock', 30_000)
-export const READ_LOG = callKind<LogPlace, Buffer>('restore/log', DRIVES_MS)
 /** The output has a line for each drive that failed. */
 export const NOTE_TIMELINE = callKind<number, string[]>('restore/timeline', DRIVES_MS)
 export const LIST_SHARDS = callKind<Parameters<Native['listShards']>, ShardPage>('restore/shards', DRIVES_MS)
@@ -77,7 +79,8 @@ export function takePartInRestores(parts: MirrorParts): void {
     if (from !== node.nodeId) logger.warn({ by: from }, 'a restore of the metadata has begun: this node waits for it')
     await logs.each((watch) => watch.fence())
     await place.followLock()
-    return { drives: marks(), ends: await native.listWal(), silentMs: logs.regional.receiver.silentMs }
+    const ends = await native.listWal()
+    return { drives: marks(), ends, silentMs: logs.regional.receiver.silentMs, fencedTerm: cluster.fence?.term ?? 0 }
   })
   calls.handle(UNLOCK, async (holder) => {
     if (cluster.lockedBy === holder) cluster.update({ lockedBy: null })

@@ -4,8 +4,9 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import { nativeErrorKind, type Native } from '../../../shared/native.ts'
 import type { Side } from '../../metadata/transfer/tables.ts'
 import { ScratchServer } from '../../postgres/embedded/scratch-server.ts'
-import { databaseOf, hex, startRecovery, writeLog } from '../backups/recovery-folder.ts'
+import { databaseOf, reserveTimelines, startRecovery, writeLog } from '../backups/recovery-folder.ts'
 import { originOf, readStoredBackup, type StoredBackup } from '../backups/stored-backups.ts'
+import { forksFrom, isEndOfLog } from '../log/timelines.ts'
 import type { RestoreHosts } from './hosts.ts'
 
 export interface RecoveryOptions {
@@ -27,6 +28,8 @@ export interface Recovered {
   backup: StoredBackup
   /** Whether the server has all of the log that the hosts hold. */
   isLogWhole: boolean
+  /** The timelines from the backup to the end of the log. Failovers have begun all but the first. */
+  replayed: number[]
   /** The server's new timeline. */
   timeline: number
   config(side: Side): ClientConfig
@@ -81,19 +84,28 @@ async function recoverFrom(options: RecoveryOptions, backup: StoredBackup, serve
   }
   await server.unpack(tar())
   progress.now = 'reading the log behind the backup'
-  const { timeline } = backup.start
-  const end = await writeLog(server, backup, (from) => hosts.readLog(from))
+  const ends = [...hosts.endsOf(log).values()].flat()
+  const path = forksFrom(backup.start.timeline, hosts.place, ends)
+  const replayed = [backup.start, ...path].map((one) => one.timeline)
+  const timeline = replayed.at(-1)!
+  const end = await writeLog(server, backup, (from) => hosts.readLog(from), path)
   if (end < backup.end.position)
     throw new IncompleteLog('parts of the log after it are missing on the drives that are there')
-  const ends = [...hosts.endsOf(log).values()].flat()
-  const isLogWhole =
-    backup.defect === undefined &&
-    ends.every((one) => one.timeline < timeline || (one.timeline === timeline && one.position <= end))
-  // Postgres takes the next timeline that has no history file, so write an empty one for each used number.
+  const isLogWhole = backup.defect === undefined && isEndOfLog({ timeline, position: end }, hosts.place, ends)
   const next = await hosts.nextTimeline(log, timeline, warn)
-  for (let used = timeline + 1; used < next; used++) server.write(`pg_wal/${hex(used)}.history`, '')
+  reserveTimelines(server, timeline, next)
   progress.now = 'Postgres applies the log'
   const target = until?.toISOString().replace('T', ' ').replace('Z', '+00')
-  await startRecovery(server, backup, target === undefined ? {} : { recovery_target_time: target })
-  return { server, backup, isLogWhole, timeline: next, config: (side) => server.config(databaseOf(backup, side)) }
+  await startRecovery(server, backup, {
+    ...(path.length === 0 ? {} : { recovery_target_timeline: String(timeline) }),
+    ...(target === undefined ? {} : { recovery_target_time: target }),
+  })
+  return {
+    server,
+    backup,
+    isLogWhole,
+    replayed,
+    timeline: next,
+    config: (side) => server.config(databaseOf(backup, side)),
+  }
 }

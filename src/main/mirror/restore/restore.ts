@@ -76,11 +76,14 @@ export async function restoreMetadata(
 ): Promise<Restored> {
   const { node, place, news } = context
   const { stateDir } = node.config
+  const hasOwn = place.embedded !== null || (place.host === node.nodeId && hasDatabase(stateDir))
+  // A failover or a handover may have brought the database to a node whose restore had ended early.
+  if (hasOwn && node.cluster.nodeIds.length > 0) await (await RestoreHosts.find(node)).unlock()
   if (place.embedded !== null)
     throw new AdminError(
       `a node is running on the database in ${stateDir}/postgres, so it is not lost: stop the node first`,
     )
-  if (place.host === node.nodeId && hasDatabase(stateDir))
+  if (hasOwn)
     throw new AdminError(
       `there is a database in ${stateDir}/postgres: move that folder away first, ` +
         'and keep it until you have seen that everything is there',
@@ -159,7 +162,7 @@ async function restoreLocked(
   const isSettled = await wasSettled(
     { regional: regional.config('regional'), global: global?.config('global') ?? null },
     hosts.drives.map((driveId) => options.native.driveMark(driveId, DATABASE_MARK)),
-    regional.timeline - regional.backup.start.timeline,
+    regional.timeline - regional.replayed.at(-1)!,
   )
   const matched = await matchRowsToDrives(options, servers)
   // Only the roster at the very end of the whole log says which hosts the server waits for.
@@ -178,7 +181,9 @@ async function restoreLocked(
   const own = [servers.regional, servers.global].flatMap((one) =>
     one && originOf(one.backup).own ? originOf(one.backup).log : [],
   )
+  const { term: _, ...lasting } = hosts.place
   const next: Place = {
+    ...lasting,
     epoch,
     turn: 0,
     host: request.dataFolders === null ? node.nodeId : null,

@@ -2,7 +2,10 @@
 import { AdminError } from '../../../shared/admin-error.ts'
 import { pauseAfter, type Pauses } from '../../../shared/backoff.ts'
 import { callKind } from '../../cluster/calls.ts'
+import { withClient } from '../../postgres/connection.ts'
+import { removeSuperseded } from '../../postgres/embedded/data-folder.ts'
 import type { MirrorParts } from '../host.ts'
+import { withTimeouts } from '../log/server-watch.ts'
 import { readStopped, removeStandby, roomBytes } from './standby-folder.ts'
 import { StandbyServer } from './standby-server.ts'
 
@@ -11,6 +14,8 @@ export interface FollowRequest {
   primaryStart: string
   /** Whether the standby streams, and is close to the end of the log. */
   keepsUp: boolean
+  /** postgresql.auto.conf, which is not part of the log. Earlier versions do not send it. */
+  settings?: string
 }
 
 export type StandbyState = { phase: 'starting' | 'following' } | { phase: 'unable'; reason: string }
@@ -27,6 +32,8 @@ const RETRY_PAUSES: Pauses = { firstMs: 2000, longestMs: 600_000 }
 export class OwnStandby {
   /** Set when the node begins to stop. It then takes no database over. */
   isStopping = false
+  /** The primary's postgresql.auto.conf. */
+  primarySettings = ''
   readonly #parts: MirrorParts
   readonly #timer: NodeJS.Timeout
   #server: StandbyServer | null = null
@@ -48,6 +55,10 @@ export class OwnStandby {
     this.#timer = setInterval(() => this.#check(), CHECK_MS).unref()
   }
 
+  get isRunning(): boolean {
+    return this.#server !== null
+  }
+
   /** Keeps the standby for at least this time. */
   want(forMs: number): void {
     this.#wantedUntilMs = Math.max(this.#wantedUntilMs ?? 0, performance.now() + forMs)
@@ -65,24 +76,16 @@ export class OwnStandby {
     })
   }
 
-  /** Runs `work` with the standby, while nothing else changes it. @throws AdminError if there is none */
-  use<T>(work: (server: StandbyServer) => Promise<T>): Promise<T> {
+  /**
+   * Runs `work` with the standby, while nothing else changes it. `discard` removes what is left of the standby.
+   * @throws AdminError if there is none
+   */
+  use<T>(work: (server: StandbyServer, discard: () => Promise<void>) => Promise<T>): Promise<T> {
     return this.#inTurn(() => {
       const { nodeId } = this.#parts.node
       if (this.isStopping) throw new AdminError(`node ${nodeId} is stopping`)
       if (this.#server === null) throw new AdminError(`node ${nodeId} has no standby any more`)
-      return work(this.#server)
-    })
-  }
-
-  /** Like `use`, but the standby is gone afterwards, also if `work` fails. */
-  consume(work: (server: StandbyServer) => Promise<void>): Promise<void> {
-    return this.use(async (server) => {
-      try {
-        await work(server)
-      } finally {
-        await this.#remove()
-      }
+      return work(this.#server, () => this.#remove())
     })
   }
 
@@ -94,18 +97,20 @@ export class OwnStandby {
     return this.#inTurn(() => this.#shutDown())
   }
 
-  #follow({ primaryStart, keepsUp }: FollowRequest): StandbyState {
+  #follow({ primaryStart, keepsUp, settings = '' }: FollowRequest): StandbyState {
     const reason = this.#refusal()
     if (reason !== '') return { phase: 'unable', reason }
     this.want(UNWANTED_MS)
+    this.primarySettings = settings
     const server = this.#server
     const isCurrent = server?.primaryStart === primaryStart
     if (isCurrent && keepsUp) return { phase: 'following' }
     if (this.#queued === 0 && performance.now() >= (this.#failure?.retryMs ?? 0))
       this.#inBackground(async () => {
         if ((await server?.isPaused()) === true) await this.#remove()
-        // Another primary may need higher limits, or have another history.
-        if (!isCurrent || !(await server.isStreaming())) await this.#restart()
+        const { regional } = this.#parts.place.servers
+        const follows = isCurrent ? await server.isStreaming() : await this.#server?.rejoin(regional)
+        if (follows !== true) await this.#restart()
       })
     return this.#failure === null ? { phase: 'starting' } : { phase: 'unable', reason: this.#failure.reason }
   }
@@ -121,8 +126,11 @@ export class OwnStandby {
     const { node, place } = this.#parts
     if (this.isStopping || place.host === node.nodeId) throw new AdminError(`node ${node.nodeId} keeps no standby now`)
     const { signal } = (this.#cancel = new AbortController())
+    // A failover needs the running standby, so it is not given up for a primary that is gone.
+    await withClient(withTimeouts(place.servers.regional), (client) => client.query('SELECT'))
     try {
       await this.#shutDown().catch((error: unknown) => node.logger.info({ err: error }, 'the standby is built anew'))
+      await removeSuperseded(node.config.stateDir)
       this.#server = await StandbyServer.start(node, place.servers.regional, signal)
       this.#failure = null
     } catch (error) {
@@ -141,7 +149,7 @@ export class OwnStandby {
     if (this.#wantedUntilMs === null) return
     if (!news.isWorking()) this.want(UNWANTED_MS)
     const { stateDir } = node.config
-    const isFull = (this.#server !== null || this.#queued > 0) && roomBytes(stateDir) < 0
+    const isFull = (this.#server !== null || this.#queued > 0) && this.#isDiskFull()
     if (!isFull && performance.now() < this.#wantedUntilMs) return
     const reason = isFull ? `the disk of ${stateDir} is nearly full` : 'it is not needed any more'
     if (isFull) this.#failed(reason)
@@ -149,6 +157,16 @@ export class OwnStandby {
     this.#wantedUntilMs = null
     this.#cancel.abort(new AdminError(reason))
     this.#inBackground(() => this.#remove())
+  }
+
+  #isDiskFull(): boolean {
+    const { config, logger } = this.#parts.node
+    try {
+      return roomBytes(config.stateDir) < 0
+    } catch (error) {
+      logger.debug({ err: error }, 'the free space for the standby is not known')
+      return false
+    }
   }
 
   async #shutDown(): Promise<void> {

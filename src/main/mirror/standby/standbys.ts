@@ -1,9 +1,12 @@
 /** The host of the embedded Postgres chooses the nodes that keep a standby, and tells the others how those are. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { formatBytes } from '../../../shared/amounts.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import { MIB } from '../../../shared/limits.ts'
 import { callKind } from '../../cluster/calls.ts'
 import { withClient } from '../../postgres/connection.ts'
+import { postgresLayout } from '../../postgres/embedded/layout.ts'
 import type { MirrorParts } from '../host.ts'
 import { standbyName } from '../log/quorum.ts'
 import type { ServerState } from '../log/roster.ts'
@@ -17,9 +20,13 @@ export interface StandbyReport {
   isComing: boolean
   /** Why there are not as many as wanted. */
   problems: string[]
+  /** Why no failover would follow the loss of the host, or ''. */
+  failoverObstacle: string
 }
 
-const REPORT = callKind<null, StandbyReport>('standby/report', 1000)
+type Judged = Omit<StandbyReport, 'failoverObstacle'>
+
+const REPORT = callKind<null, Judged & Partial<StandbyReport>>('standby/report', 1000)
 
 const ROUND_MS = 2000
 /** A standby that has more of the log left to apply is not ready. */
@@ -27,15 +34,17 @@ const LAG_BYTES = 64 * MIB
 
 export class Standbys {
   readonly #parts: MirrorParts
+  readonly #failoverObstacle: (ready: readonly NodeId[]) => string
   #timer: NodeJS.Timeout | undefined
   /** The answers in the last round. */
   #states = new Map<NodeId, StandbyState>()
   #round: Promise<void> | null = null
   /** The report of the database's host, if that is another node. */
-  #heard: StandbyReport = none('the host of the database was not asked yet')
+  #heard: StandbyReport = unheard('the host of the database was not asked yet')
 
-  constructor(parts: MirrorParts) {
+  constructor(parts: MirrorParts, failoverObstacle: (ready: readonly NodeId[]) => string) {
     this.#parts = parts
+    this.#failoverObstacle = failoverObstacle
     parts.node.calls.handle(REPORT, () => this.#own())
   }
 
@@ -54,12 +63,18 @@ export class Standbys {
     return place.host === node.nodeId ? this.#own() : this.#heard
   }
 
+  /** On the database's host: the nodes that can take the database over now, the furthest first. */
+  get ready(): NodeId[] {
+    return this.#judge().ready
+  }
+
   async refresh(): Promise<void> {
     const { node, place } = this.#parts
     if (place.host === null || place.host === node.nodeId) return
-    this.#heard = await node.calls
+    const report = await node.calls
       .call(place.host, REPORT, null)
-      .catch(() => none('the host of the database has not reported any standby'))
+      .catch(() => unheard('the host of the database has not reported any standby'))
+    this.#heard = { failoverObstacle: `node ${place.host} runs an earlier version`, ...report }
   }
 
   /** Asks the chosen nodes to follow, if this node runs the database. It does not fail. */
@@ -93,9 +108,10 @@ export class Standbys {
       .filter((nodeId) => nodeId !== node.nodeId)
       .toSorted((a, b) => hasOne(b) - hasOne(a))
     const states = new Map<NodeId, StandbyState>()
+    const settings = await readFile(join(postgresLayout(node.config.stateDir).data, 'postgresql.auto.conf'), 'utf8')
     for (const nodeId of candidates) {
       if ([...states.values()].filter(({ phase }) => phase !== 'unable').length >= node.config.standbys) break
-      const request = { primaryStart: state.serverStart, keepsUp: this.#lagBytes(state, nodeId) <= LAG_BYTES }
+      const request = { primaryStart: state.serverStart, settings, keepsUp: this.#lagBytes(state, nodeId) <= LAG_BYTES }
       states.set(nodeId, await node.calls.call(nodeId, FOLLOW, request).catch(unable))
     }
     this.#states = states
@@ -110,6 +126,11 @@ export class Standbys {
   }
 
   #own(): StandbyReport {
+    const judged = this.#judge()
+    return { ...judged, failoverObstacle: this.#failoverObstacle(judged.ready) }
+  }
+
+  #judge(): Judged {
     const { node, place, logs } = this.#parts
     const { state } = logs.regional
     if (node.config.standbys === 0) return none('ANVIL_STANDBYS is 0')
@@ -142,6 +163,8 @@ function judge(answer: StandbyState, isAway: boolean, lagBytes: number): { probl
 
 const streamsOf = (state: ServerState | null): string[] => Object.keys({ ...state?.streaming, ...state?.catchingUp })
 
-const none = (problem: string): StandbyReport => ({ ready: [], isComing: false, problems: [problem] })
+const none = (problem: string): Judged => ({ ready: [], isComing: false, problems: [problem] })
+
+const unheard = (problem: string): StandbyReport => ({ ...none(problem), failoverObstacle: 'no standby is known' })
 
 const unable = (): StandbyState => ({ phase: 'unable', reason: 'it does not answer, or runs an earlier version' })

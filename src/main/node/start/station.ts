@@ -63,13 +63,13 @@ export async function openStation(node: NodeProcess, waiting: () => void): Promi
   const workers = parts.add('worker pool', startWorkerPool(native, config.workers, logger), (part) => part.close())
   const grpc = parts.add('gRPC thread', grpcThread(), (part) => part.close())
   parts.add('early drives', earlyDrives, (part) => part.stop())
-  const peerPort = lazyPeerPort(node, mirror)
+  const peerPort = lazyPeerPort(node, mirror, () => succession.failover.start())
   // The other nodes must still confirm the last commits of the embedded Postgres.
   parts.add('embedded Postgres', mirror.place, async (place) => {
     if (mirror.node.cluster.nodeIds.length > 0) await place.close()
   })
   parts.add('logs of the metadata', mirror.logs, (part) => part.each((watch) => watch.stop()))
-  const succession = parts.add('standby of the database', new Succession(mirror), (part) => part.stop())
+  const succession: Succession = parts.add('standby of the database', new Succession(mirror), (part) => part.stop())
   const routes = mirrorRoutes(mirror, succession.handover)
   routes['*'] = () => {
     const obstacle = mirror.logs.isWatching ? mirror.logs.obstacle : ''
@@ -100,7 +100,7 @@ async function findDatabases(node: NodeProcess, station: NodeStation, waiting: (
   await logs.untilUsable(signal)
 }
 
-function lazyPeerPort(node: NodeProcess, mirror: MirrorParts): NodeStation['peerPort'] {
+function lazyPeerPort(node: NodeProcess, mirror: MirrorParts, onOpen: () => void): NodeStation['peerPort'] {
   const { config, parts, native } = node
   const { cluster, drives } = mirror.node
   let port: PeerPort | null = null
@@ -126,6 +126,7 @@ function lazyPeerPort(node: NodeProcess, mirror: MirrorParts): NodeStation['peer
     answerKnownNodes(mirror, addresses.addrs)
     addresses.on('change', () => mirror.news.moved(addresses.addrs))
     mirror.news.start()
+    onOpen()
     return port
   }
 }

@@ -1,5 +1,6 @@
 /** Tells whether the state folder has a database, and puts a database in place or out of the way. */
 import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncFolder } from '../../secrets/private-file.ts'
 import { postgresLayout } from './layout.ts'
@@ -33,6 +34,20 @@ export async function retireDatabase(stateDir: string): Promise<string> {
   syncFolder(home)
   return retired
 }
+
+const supersededFolder = (stateDir: string): string => join(postgresLayout(stateDir).home, 'superseded')
+
+/** Like `retireDatabase`, for a database that is kept only until `removeSuperseded`. */
+export async function supersedeDatabase(stateDir: string): Promise<void> {
+  const { home, data } = postgresLayout(stateDir)
+  await endProcessesIn(data)
+  await removeSuperseded(stateDir)
+  renameSync(data, supersededFolder(stateDir))
+  syncFolder(home)
+}
+
+export const removeSuperseded = (stateDir: string): Promise<void> =>
+  rm(supersededFolder(stateDir), { recursive: true, force: true })
 
 /** In Postgres 18's `ControlFileData` (pg_control.h): the offsets of two fields, and the state after a clean shutdown. */
 const CONTROL = { state: 16, checkpoint: 32, shutDown: 1 }

@@ -5,7 +5,18 @@
  */
 import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { chmodSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import {
+  chmodSync,
+  constants,
+  existsSync,
+  fchownSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -87,6 +98,13 @@ export class ScratchServer {
   write(name: string, content: string): void {
     const { uid, gid } = this.#account
     replaceFile(join(this.folder, name), content, { uid, gid, mode: 0o600, isDurable: true })
+  }
+
+  /** Opens a file of the folder for reading and writing. A missing one is made for the server's account. */
+  open(name: string): number {
+    const file = openSync(join(this.folder, name), constants.O_RDWR | constants.O_CREAT, 0o600)
+    if (this.#account.foreign) fchownSync(file, this.#account.uid, this.#account.gid)
+    return file
   }
 
   /** The settings that ALTER SYSTEM has made. Use this only while the server does not run. */

@@ -41,6 +41,8 @@ export interface EmbeddedPostgres {
    * Shuts Postgres down in its `fast` mode, and resolves when it has exited. It is safe to call this more than once.
    */
   stop(): Promise<void>
+  /** Like `stop`, but without a checkpoint, and also if Postgres hangs. It is for a database that a failover has replaced. */
+  abandon(): Promise<void>
 }
 
 export interface SupervisorOptions {
@@ -107,6 +109,7 @@ export async function startEmbeddedPostgres({
     pid: () => supervisor.pid,
     commitsWait,
     stop: () => supervisor.stop(),
+    abandon: () => supervisor.abandon(),
   }
 }
 
@@ -168,6 +171,14 @@ class Supervisor {
 
   stop(): Promise<void> {
     return (this.#stopped ??= this.#stopAll())
+  }
+
+  async abandon(): Promise<void> {
+    const stopped = this.stop()
+    this.#postmaster?.signal('SIGQUIT')
+    await waitAtMost(STUCK_MS, stopped)
+    for (const pid of processesIn(this.#layout.data)) kill(pid, 'SIGKILL')
+    await stopped
   }
 
   async #stopAll(): Promise<void> {
