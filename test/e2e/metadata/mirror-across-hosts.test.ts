@@ -1,4 +1,4 @@
-/** The embedded Postgres of a cluster: its mirror on other hosts, its restore, and its handover. */
+/** The embedded Postgres of a cluster without standbys: its mirror on other hosts, its restore, and its handover. */
 // @set safety
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
@@ -15,7 +15,7 @@ const WHOLE = /Every write, delete and change that was acknowledged is there/
 let cluster: JoinedCluster
 let a: NodeProcess, b: NodeProcess, c: NodeProcess
 before(async () => {
-  cluster = await JoinedCluster.started()
+  cluster = await JoinedCluster.started({ env: { ANVIL_STANDBYS: '0' } })
   await cluster.grow(2)
   ;[a, b, c] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess]
   await cluster.untilProtected(1)
@@ -91,8 +91,6 @@ test('a database from a snapshot commits nothing, and a restore without the stat
   const key = (await host.admin('recovery-kit')).trim()
   await cluster.powerOff(host)
   execFileSync('cp', ['-a', home, snapshot])
-  // Otherwise, the next stop would hand the database over.
-  host.env['ANVIL_STANDBYS'] = '0'
   await host.start()
   await other.untilReady()
   await cluster.write(other)
