@@ -1,5 +1,5 @@
 /**
- * What standbys cost, and how long requests wait when the database's host stops. Three nodes run on this machine. The
+ * What standbys cost, and how long requests wait when the database's host stops or loses power. Three nodes run on this machine. The
  * objects are rows alone, written by SQL. A million takes about five minutes.
  *
  *   node scripts/node24.mjs bench/handover.ts [objects, default 10000]
@@ -14,7 +14,7 @@ import { BUCKET, fill, put } from './many-rows.ts'
 import { cpuSeconds, cpuSecondsOfTree } from './processes.ts'
 
 const OBJECTS = Number(process.argv[2] ?? 10_000)
-const STOPS = 3
+const ROUNDS = 2
 const WRITERS = 8
 const WRITING_MS = 8000
 const PATIENCE_MS = 30 * 60_000
@@ -52,7 +52,11 @@ async function shareOfSenders(host: NodeProcess): Promise<number> {
 }
 
 async function readyHost(cluster: JoinedCluster): Promise<NodeProcess> {
-  const ready = (): Promise<NodeProcess> => cluster.untilProtected(1).then(() => cluster.untilStandbys(2))
+  const ready = (): Promise<NodeProcess> =>
+    cluster
+      .untilProtected(1)
+      .then(() => cluster.untilStandbys(2))
+      .then(() => cluster.untilMayFailOver())
   return until('the standbys are ready', ready, { timeoutMs: PATIENCE_MS })
 }
 
@@ -64,13 +68,18 @@ try {
   await cluster.grow(2)
   const share = await shareOfSenders(await readyHost(cluster))
   say(`under small PUTs, sending the log to two standbys takes ${(100 * share).toFixed(1)} % of the host's CPU time`)
-  for (let stop = 1; stop <= STOPS; stop++) {
-    const host = await readyHost(cluster)
-    const others = cluster.running.filter((node) => node !== host)
-    const slowestMs = await slowestPut(others, () => sleep(WRITING_MS / 2).then(() => host.stop()))
-    say(`stop ${stop} with ${OBJECTS} objects: the slowest PUT took ${(slowestMs / 1000).toFixed(1)} s`)
-    await host.start()
+  const ends = {
+    stop: (host: NodeProcess) => host.stop(),
+    'loss of power': (host: NodeProcess) => cluster.powerOff(host),
   }
+  for (const [name, end] of Object.entries(ends))
+    for (let round = 1; round <= ROUNDS; round++) {
+      const host = await readyHost(cluster)
+      const others = cluster.running.filter((node) => node !== host)
+      const slowestMs = await slowestPut(others, () => sleep(WRITING_MS / 2).then(() => end(host)))
+      say(`${name} ${round} with ${OBJECTS} objects: the slowest PUT took ${(slowestMs / 1000).toFixed(1)} s`)
+      await host.start()
+    }
 } finally {
   await cluster.dispose()
 }

@@ -13,6 +13,8 @@ export interface Fence {
   epoch: number
   term: number
   by: NodeId
+  /** Set when an operator has stated that the candidate is off. The term stays used. */
+  isLifted?: boolean
 }
 
 export interface KnownClusterFile {
@@ -27,8 +29,6 @@ export interface KnownClusterFile {
   lockedBy: NodeId | null
   /** The last fence that this node has accepted. */
   fence?: Fence
-  /** The term in which an operator has last let this node's database go on without most of its mirror. */
-  resumedTerm?: number
 }
 
 const FILE = 'cluster.json'

@@ -39,6 +39,8 @@ export interface Place {
   isLeased?: boolean
   /** The id of the Raft group that gives out the terms. There is one only after every node has stored `isLeased`. */
   group?: string
+  /** When an operator has last let the database go on without most of its mirror. Those hosts may have another history. */
+  resumedMs?: number
 }
 
 export interface KeptPlace {

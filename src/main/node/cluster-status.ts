@@ -209,6 +209,7 @@ function roleOf(nodeId: NodeId, primary: Primary | null): string {
 function standbyLines(primary: Primary | null): string[] {
   if (primary === null) return []
   const { host, ready, problems, failoverObstacle } = primary
+  if (primary.isFailoverDue === true) return [`node ${host} does not answer, so a standby should take over now`]
   const takers = ready.toSorted().map((nodeId) => `node ${nodeId}`)
   return [
     ready.length === 0

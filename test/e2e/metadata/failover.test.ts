@@ -42,7 +42,7 @@ test('after a loss of power, S3 goes on, space is freed without a confirmation, 
   await cluster.powerOff(host)
   await untilEvent(
     left[0],
-    /has taken the database over, because .* did not answer\. Requests have waited for [\d.]+ s/,
+    /has taken the database over, because .* did not answer\. Requests have waited for about [\d.]+ s/,
   )
   await load.stop()
   t.diagnostic(`the slowest request took ${Math.round(Math.max(...load.requests.map(({ tookMs }) => tookMs)))} ms`)

@@ -1,5 +1,5 @@
 /** A restore, a handover, a stop and `resume` in the simulator. They take each decision with the real code. */
-import { isLater, termOf, type Place } from '../../../src/main/config/metadata-place.ts'
+import { isLater, type Place } from '../../../src/main/config/metadata-place.ts'
 import { settingText, withNewHost } from '../../../src/main/mirror/log/quorum.ts'
 import type { Roster } from '../../../src/main/mirror/log/roster.ts'
 import { forksFrom, isEndOfLog } from '../../../src/main/mirror/log/timelines.ts'
@@ -150,7 +150,7 @@ export function* resume(world: World, keeper: Host): Work {
   const { database, machine } = keeper
   const isGone = (nodeId: string): boolean => world.nodes.some(({ id, isDestroyed }) => id === nodeId && isDestroyed)
   if (!keeper.isBetweenLooks || keeper.isResuming) return
-  overruleFences(world, keeper)
+  liftFences(world, keeper)
   if (database.lock?.host !== keeper || machine.awaited.length === 0 || !machine.awaited.every(isGone)) return
   const { setting, change } = machine.keeper.resumption(machine.state!)
   world.say(`${keeper.id} resumes with ${change.members!.join()}`)
@@ -163,15 +163,15 @@ export function* resume(world: World, keeper: Host): Work {
   keeper.isResuming = false
 }
 
-function overruleFences(world: World, host: Host): void {
+/** The operator's statement is true only if all missing hosts are gone for good. */
+function liftFences(world: World, host: Host): void {
   const running = world.nodes.filter((other) => world.reaches(host, other))
-  const terms = running.filter(({ isFenced }) => isFenced).map(({ fence }) => fence!.term)
-  const isAdvised = world.nodes.some(({ isDestroyed }) => isDestroyed) && terms.length > 0
+  const isTrue = world.nodes.every((other) => running.includes(other) || other.isDestroyed)
+  if (!isTrue || running.length === world.nodes.length || !running.some(({ isFenced }) => isFenced)) return
   for (const other of running) if (other.place.epoch === host.place.epoch) host.adopt(other.place)
   const { place, database } = host
-  if (!isAdvised || place.host !== host.id || !database.isUp || running.some((one) => one !== host && one.isCandidate))
-    return
+  if (place.host !== host.id || !database.isUp || running.some((one) => one !== host && one.isCandidate)) return
   if (!database.hasAcknowledged()) world.acknowledged.delete(place.epoch)
-  host.adopt({ ...place, term: Math.max(termOf(place), ...terms) + 1, turn: place.turn + 1 })
   host.tellOthers()
+  for (const other of running) if (other.isFenced) other.fence = { ...other.fence!, isLifted: true }
 }

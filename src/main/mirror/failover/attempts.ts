@@ -50,7 +50,7 @@ export async function takeOver(
 
 /**
  * Lets this node go on with its own database, after a failover has fenced some nodes and has then ended without a result.
- * A fence is never taken back: only a later term overrules it. @throws Deferred, Error
+ * Only a later term overrules those fences. @throws Deferred, Error
  */
 export async function stayPrimary({ logs }: MirrorParts, candidate: Candidate): Promise<void> {
   const { regional } = logs

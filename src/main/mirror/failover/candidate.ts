@@ -12,6 +12,8 @@ import { nextClaim, placeOfTerm, primaryLeaseLeftMs, stopsAll, type Claim } from
 
 /** The attempt is not needed, or not yet. It has changed nothing. */
 export class Deferred extends AdminError {}
+/** Another node is taking the database over, or has done so. */
+export class Overtaken extends Deferred {}
 
 /** When enough nodes have answered, the others get this much longer. */
 const STRAGGLERS_MS = 100
@@ -59,7 +61,7 @@ export class Candidate {
       ([, { place }]) => isLater(place, this.before) || isLater(this.before, place),
     )
     await news.exchange(differing.map(([one]) => one))
-    if (this.#parts.place.current !== this.before) throw new Deferred('the metadata has a new place')
+    if (this.#parts.place.current !== this.before) throw new Overtaken('the metadata has a new place')
   }
 
   /**
@@ -88,7 +90,12 @@ export class Candidate {
     const { node, place } = this.#parts
     const { lockedBy, fence } = node.cluster
     if (lockedBy !== null) throw new AdminError('a restore has begun meanwhile')
-    if (place.current !== this.before || fence?.term !== this.term || fence.by !== node.nodeId)
+    if (
+      place.current !== this.before ||
+      fence?.term !== this.term ||
+      fence.by !== node.nodeId ||
+      fence.isLifted === true
+    )
       throw new AdminError('another failover has begun meanwhile')
   }
 
@@ -112,7 +119,7 @@ export class Candidate {
     if (last.candidate !== null && last.candidate !== nodeId && last.term > termOf(before)) {
       const rival = (await calls.callEach([last.candidate], VIEW, null)).get(last.candidate)
       if (rival !== undefined && (rival.isCandidate || isLater(rival.place, before)))
-        throw new Deferred(`node ${last.candidate} takes the database over`)
+        throw new Overtaken(`node ${last.candidate} takes the database over`)
     }
     const views = [...this.views.values()]
     const used = Math.max(timeline, ...views.map(({ usedTimeline }) => usedTimeline))
@@ -124,7 +131,7 @@ export class Candidate {
       views.flatMap(({ fence }) => fence ?? []),
     )
     const text = JSON.stringify(claim)
-    if ((await this.#voter.swap(lastText, text)) !== text) throw new Deferred('another node has got the next term')
+    if ((await this.#voter.swap(lastText, text)) !== text) throw new Overtaken('another node has got the next term')
     return claim.term
   }
 }

@@ -4,11 +4,12 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import { pauseAfter, type Pauses } from '../../../shared/backoff.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
+import { removeSuperseded } from '../../postgres/embedded/data-folder.ts'
 import type { MirrorParts } from '../host.ts'
 import type { OwnStandby } from '../standby/own-standby.ts'
 import { stayPrimary, takeOver } from './attempts.ts'
-import { Candidate, Deferred } from './candidate.ts'
-import { Heartbeats } from './heartbeats.ts'
+import { Candidate, Deferred, Overtaken } from './candidate.ts'
+import { Heartbeats, POSTGRES_SILENT_MS } from './heartbeats.ts'
 import { OwnVoter } from './own-voter.ts'
 import { takePartInFailovers } from './participant.ts'
 import { Readiness } from './readiness.ts'
@@ -27,6 +28,8 @@ const STEP_MS = 500
 /** Each standby waits this much longer than the one before it in the host's list. */
 const RANK_MS = 500
 const RETRY_PAUSES: Pauses = { firstMs: 500, longestMs: 30_000, jitter: [0.5, 1.5] }
+/** For so long, the status tells the operator to wait for a failover. */
+const DUE_MS = 60_000
 const POLL_MS = 50
 
 export class Failover {
@@ -41,6 +44,7 @@ export class Failover {
   #attempt: Promise<void> | null = null
   #failures = 0
   #retryMs = 0
+  #mayHaveOldDatabase = true
 
   constructor(parts: MirrorParts, options: FailoverOptions) {
     const { node, place } = parts
@@ -53,6 +57,8 @@ export class Failover {
     }))
     const isLeaving = (): boolean => this.#leaving.signal.aborted || options.isHandingOver()
     this.readiness = new Readiness(parts, { heartbeats, voter, isLeaving })
+    parts.logs.isFailoverDue = () =>
+      place.host !== node.nodeId && (heartbeats.successors ?? []).length > 0 && heartbeats.silentMs < DUE_MS
     takePartInFailovers(parts, heartbeats, () => this.#attempt !== null)
   }
 
@@ -66,6 +72,7 @@ export class Failover {
   /** Call this when the node has gone over to another place, so that it gets the new primary's lease at once. */
   placeChanged(): void {
     this.#failures = this.#retryMs = 0
+    this.#mayHaveOldDatabase = true
     if (this.#running !== null) this.start()
   }
 
@@ -87,6 +94,7 @@ export class Failover {
     const { logger } = this.#parts.node
     while (!signal.aborted) {
       this.#consider()
+      this.#removeOldDatabase()
       await this.#voter
         .follow()
         .catch((error: unknown) => logger.warn({ err: error }, 'this node cannot vote on failovers'))
@@ -96,6 +104,16 @@ export class Failover {
       const dueMs = SUSPECT_MS - this.#heartbeats.silentMs
       await pause(dueMs > 0 ? Math.min(STEP_MS, dueMs) : STEP_MS / 2, signal)
     }
+  }
+
+  /** Only when the new one works. */
+  #removeOldDatabase(): void {
+    const { node, news } = this.#parts
+    if (!this.#mayHaveOldDatabase || !news.isWorking()) return
+    this.#mayHaveOldDatabase = false
+    removeSuperseded(node.config.stateDir).catch((error: unknown) =>
+      node.logger.warn({ err: error }, 'the database from before the failover could not be removed'),
+    )
   }
 
   #consider(): void {
@@ -140,8 +158,9 @@ export class Failover {
       await work(new Candidate(this.#parts, this.#voter))
       place.onChanged()
     } catch (error) {
-      const reason = (error as Error).message.split('\n')[0]!
-      if (reason !== logs.failoverFailure) node.logger.warn({ reason }, 'this node does not take the database over now')
+      const reason = error instanceof Overtaken ? '' : (error as Error).message.split('\n')[0]!
+      if (reason !== '' && reason !== logs.failoverFailure)
+        node.logger.warn({ reason }, 'this node does not take the database over now')
       logs.failoverFailure = reason
       const pauseMs = error instanceof Deferred ? STEP_MS : pauseAfter(++this.#failures, RETRY_PAUSES)
       this.#retryMs = performance.now() + pauseMs
@@ -157,8 +176,9 @@ export class Failover {
       if (signal.aborted || place.host !== nodeId) return
       await pause(POLL_MS, signal)
     }
-    const pauseMs = Math.round(performance.now() - silentSinceMs)
     const from = before.host!
+    // A host goes on answering for a while after its Postgres has stopped.
+    const pauseMs = Math.round(performance.now() - silentSinceMs) + (views.has(from) ? POSTGRES_SILENT_MS : 0)
     const cause = views.has(from) ? 'postgres-silent' : 'host-silent'
     logger.warn({ from, cause, term, pauseMs }, 'this node has taken the database over in a failover')
     this.#options.journal()?.note({
@@ -166,7 +186,7 @@ export class Failover {
       details: { from, to: nodeId, cause, pauseMs, verdict: 'lossless' },
       text:
         `node ${nodeId} has taken the database over, because ${views.has(from) ? 'the Postgres of ' : ''}node ${from} ` +
-        `did not answer. Requests have waited for ${(pauseMs / 1000).toFixed(1)} s, and nothing was lost`,
+        `did not answer. Requests have waited for about ${(pauseMs / 1000).toFixed(1)} s, and nothing was lost`,
     })
   }
 }

@@ -49,8 +49,8 @@ const HEARTBEAT = callKind<Heartbeat, Answer | null>('failover/heartbeat', PRIMA
 const EVERY_MS = 400
 /** A host that answers but has no lease yet is about to get one, as after a handover. */
 const EAGER_MS = 100
-/** The host gives up its lease when its Postgres has not answered for this long. */
-const POSTGRES_SILENT_MS = 5000
+/** The host gives up its lease when its Postgres has not answered, or has not written its log, for this long. */
+export const POSTGRES_SILENT_MS = 5000
 /** A stall of this process counts as at most so much silence of the primary. */
 const STALL_MS = 1000
 /** A node counts as running for this long after a heartbeat. */
@@ -108,10 +108,10 @@ export class Heartbeats {
     return new Map([...this.#heard].filter(([, { atMs }]) => performance.now() - atMs < HEARD_MS))
   }
 
-  /** On the host: whether its Postgres runs and answers. */
+  /** On the host: whether its Postgres runs, answers and writes. */
   get isPostgresAlive(): boolean {
     const { node, place, logs } = this.#parts
-    return place.host === node.nodeId && performance.now() - logs.regional.answeredMs < POSTGRES_SILENT_MS
+    return place.host === node.nodeId && performance.now() - logs.regional.workedMs < POSTGRES_SILENT_MS
   }
 
   #countSilence(): void {

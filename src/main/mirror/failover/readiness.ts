@@ -67,7 +67,7 @@ export class Readiness {
     if (ready.length === 0) return 'no standby is ready'
     const others = this.#voters().filter(([nodeId]) => nodeId !== node.nodeId)
     const ids = others.map(([, { id }]) => id)
-    if (!isMajority(ids, this.#leader()?.sets ?? [])) return 'too few other hosts can vote on it'
+    if (!isMajority(ids, this.#leader()?.sets ?? [])) return 'too few other hosts run, or they have only just started'
     const witnesses = [...this.#options.heartbeats.running]
       .filter(([nodeId, { isWitness }]) => isWitness && nodeId !== node.nodeId && regional.isLive(nodeId))
       .map(([nodeId]) => nodeId)

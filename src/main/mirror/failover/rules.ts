@@ -30,7 +30,7 @@ const KEPT_FORKS = 32
 
 /** Whether a node with this fence must neither confirm commits of the place's database nor grant its lease. */
 export const isFencedFrom = (place: Place, fence: Fence | null): boolean =>
-  fence !== null && fence.epoch === place.epoch && fence.term > termOf(place)
+  fence !== null && fence.epoch === place.epoch && fence.term > termOf(place) && fence.isLifted !== true
 
 /** Whether more than half of each set of the roster have not heard from the primary either. */
 export function isSuspected(sets: readonly NodeId[][], silentMs: ReadonlyMap<NodeId, number>): boolean {
@@ -104,3 +104,11 @@ export const placeOfTerm = (before: Place, { term, by }: Fence, fork: Fork | nul
   host: by,
   forks: [...(before.forks ?? []), ...(fork === null ? [] : [fork])].slice(-KEPT_FORKS),
 })
+
+/** Whether failovers have led from the database of `own` to that of `later`, which so has all its acknowledged commits. */
+export function succeeds(later: Place, own: Place): boolean {
+  const [forks, last] = [later.forks ?? [], own.forks?.at(-1)]
+  const at = forks.findIndex(({ timeline, position }) => timeline === last?.timeline && position === last.position)
+  const isContinued = (last === undefined || at >= 0) && forks.length > at + 1
+  return isContinued && later.epoch === own.epoch && later.resumedMs === own.resumedMs
+}

@@ -51,6 +51,8 @@ export class MirrorLogs {
   isHandingOver = false
   /** Why this node's last attempt at a failover has had no result, or ''. */
   failoverFailure = ''
+  /** Whether a standby is expected to take the database over now. */
+  isFailoverDue: () => boolean = () => false
   readonly #node: MirrorHost
   readonly #place: DatabasePlace
   readonly #pair: ServerPair
@@ -117,13 +119,11 @@ export class MirrorLogs {
     for (const watch of [this.regional, ...this.mirrored]) {
       const name = this.#place.host === null ? `the database ${describe(watch.server)}` : 'the database'
       const { failure, state, awaited } = watch
-      const noFailover = this.failoverFailure === '' ? '' : ` There is no failover yet: ${this.failoverFailure}.`
-      if (failure !== '')
-        return `${name} does not answer (${failure}).${noFailover} If its host is lost, run \`anvil admin metadata restore\``
+      if (failure !== '') return `${name} does not answer (${failure}). ${this.#adviceOnLoss()}`
       if (this.#place.isFenced)
         return (
-          `a failover has begun on ${calls.nameOf(cluster.fence!.by)}. If it does not end because ` +
-          'most hosts of the mirror are gone, run `anvil admin metadata resume --missing-hosts-are-off`'
+          `a failover has begun on ${calls.nameOf(cluster.fence!.by)}, and may have succeeded there. Start the hosts that are off. ` +
+          'Only if they are gone for good, run `anvil admin metadata resume --missing-hosts-are-off`'
         )
       if (!watch.facts!.hasRoster && cluster.content?.isMirrored === true && drives.open().length > 0)
         return `${name} is empty. Run \`anvil admin metadata restore\`, or correct its URL`
@@ -142,7 +142,10 @@ export class MirrorLogs {
         return (
           `${name} waits for ${awaited.map((nodeId) => calls.nameOf(nodeId)).join(', ')} to confirm its commits` +
           `${own === '' ? '' : ` (this node: ${own})`}. ` +
-          'If these hosts are off or cannot keep a mirror, run `anvil admin metadata resume --missing-hosts-are-off`'
+          (this.#place.current.group === undefined
+            ? 'If these hosts are off'
+            : 'Start these hosts, because they may have taken the database over. Only if they are gone for good') +
+          ' or cannot keep a mirror, run `anvil admin metadata resume --missing-hosts-are-off`'
         )
     }
     return ''
@@ -164,6 +167,14 @@ export class MirrorLogs {
 
   async each(work: (watch: ServerWatch) => Promise<void>): Promise<void> {
     await Promise.all([this.regional, this.global].map(work))
+  }
+
+  #adviceOnLoss(): string {
+    const restore = 'run `anvil admin metadata restore`'
+    if (this.failoverFailure !== '')
+      return `There is no failover yet: ${this.failoverFailure}. If its host is lost, ${restore}`
+    if (this.isFailoverDue()) return `A standby should take over now. If S3 is not back within a minute, ${restore}`
+    return `If its host is lost, ${restore}`
   }
 
   #watch(side: Side, server: ClientConfig): ServerWatch {

@@ -31,7 +31,10 @@ export interface Protection {
 export function protectionOf({ state, isLive, newest, listedBy, drives }: ProtectionInput): Protection {
   const { roster, reports, timeline } = state
   const wanted = Math.max(0, roster.wanted_quorum - 1)
-  if (newest?.start.timeline !== timeline) return { holders: [], mayFail: 0, wanted, limit: 'there is no backup yet' }
+  if (newest?.start.timeline !== timeline) {
+    const limit = `there is no backup yet${newest === undefined ? '' : ' since the last failover or restore'}`
+    return { holders: [], mayFail: 0, wanted, limit }
+  }
   if (newest.defect !== undefined) return { holders: [], mayFail: 0, wanted, limit: newest.defect }
   const holders = roster.members.filter((nodeId) => {
     const report = reports[nodeId]

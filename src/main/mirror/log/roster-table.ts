@@ -45,6 +45,15 @@ export async function readState(client: ClientBase, side: Side, knownDigest: str
   return rows[0]!
 }
 
+/** Whether a process of the server is waiting for the disk to take its log. */
+export async function isWritingLog(client: ClientBase): Promise<boolean> {
+  const { rowCount } = await client.query({
+    name: 'is writing the log',
+    text: `SELECT FROM pg_stat_get_activity(NULL) WHERE wait_event IN ('WalWrite', 'WalSync', 'WalInitWrite', 'WalInitSync')`,
+  })
+  return rowCount !== 0
+}
+
 /** The end of the server's log. */
 export async function flushedPosition(server: ClientConfig): Promise<number> {
   const { rows } = await withClient(server, (client) =>

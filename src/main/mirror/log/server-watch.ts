@@ -20,7 +20,7 @@ import { MirrorMachine } from './machine.ts'
 import { mirrorSize, receiverName } from './quorum.ts'
 import { Receiver } from './receiver.ts'
 import type { Roster, ServerState } from './roster.ts'
-import { changeRoster, readRoster, readState, withCommit, writeReport } from './roster-table.ts'
+import { changeRoster, isWritingLog, readRoster, readState, withCommit, writeReport } from './roster-table.ts'
 import { loginOf, readFacts, type Login, type ServerFacts } from './server-facts.ts'
 import { applySetting, dropSlots, KEEPER_LOCK } from './standby-setting.ts'
 
@@ -96,7 +96,8 @@ export class ServerWatch {
   failure = 'it was not asked yet'
   isKeeper = false
   lookedMs = Number.NEGATIVE_INFINITY
-  answeredMs = Number.NEGATIVE_INFINITY
+  /** When the server has last answered. A look does not count while the disk of this node's own Postgres hangs. */
+  workedMs = Number.NEGATIVE_INFINITY
   readonly #options: ServerWatchOptions
   #connection: Connection | null = null
   #turn: Promise<void> = Promise.resolve()
@@ -166,9 +167,10 @@ export class ServerWatch {
       if (this.#timer !== null) clearTimeout(this.#timer)
       if (this.#phase === 'stopped') return
       try {
+        const flushed = this.state?.flushed
         await this.#look()
+        if (this.state?.flushed !== flushed || !(await this.#isStuckWriting())) this.workedMs = performance.now()
         this.failure = ''
-        this.answeredMs = performance.now()
       } catch (error) {
         this.failure = (error as Error).message
         this.#disconnect()
@@ -269,6 +271,13 @@ export class ServerWatch {
       else if (await this.#becomesKeeper(client)) return this.#look()
     }
     if (!isFenced) this.#report()
+  }
+
+  /** Call this if the log has not grown since the last look. */
+  async #isStuckWriting(): Promise<boolean> {
+    const { node, place, host } = this.#options
+    const client = this.#connection?.client
+    return host() === node.nodeId && place.current.group !== undefined && client !== undefined && isWritingLog(client)
   }
 
   async #do(action: Exclude<Action, { kind: 'lock' }>, connection: Connection): Promise<void> {

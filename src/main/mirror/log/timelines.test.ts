@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { NodeId } from '../../../shared/ids.ts'
 import type { Place } from '../../config/metadata-place.ts'
 import { forksFrom, historyText, isEndOfLog, lastForkIn, timelineAt } from './timelines.ts'
 
@@ -7,7 +8,7 @@ const forks = [
   { timeline: 2, parent: 1, position: 100 },
   { timeline: 5, parent: 2, position: 2 ** 32 + 200 },
 ]
-const place: Place = { epoch: 0, term: 7, turn: 3, host: null, urls: null, replacedLogs: [], forks }
+const place: Place = { epoch: 0, term: 7, turn: 3, host: 'a' as NodeId, urls: null, replacedLogs: [], forks }
 const at = (timeline: number, position: number) => ({ timeline, position })
 
 test('a restore follows the forks as far as a drive has something behind them', () => {
@@ -25,6 +26,10 @@ test('the log is not whole while a drive has more of it, or a timeline that the 
   assert.ok(isEndOfLog(reached, place, [at(6, 2 ** 34)]), 'term 7 has overruled that failover')
   assert.ok(!isEndOfLog(reached, place, [at(5, 2 ** 33 + 1)]))
   assert.ok(!isEndOfLog(reached, place, [at(8, 1)]))
+  assert.ok(
+    !isEndOfLog(reached, { ...place, host: null }, [at(6, 2 ** 34)]),
+    "terms say nothing of an operator's server",
+  )
   assert.ok(!isEndOfLog(at(1, 100), place, [at(2, 101)]))
 })
 

@@ -36,7 +36,7 @@ export function isEndOfLog(reached: WalPlace, place: Place, ends: readonly WalPl
     // A new timeline begins with a copy of the segment with the fork.
     if (fork !== undefined) return position <= fork.position
     // A later term has overruled the failover of this timeline, before its first commit.
-    return timeline < termOf(place) && reached.timeline >= (forks[0]?.parent ?? 0)
+    return place.host !== null && timeline < termOf(place) && reached.timeline >= (forks[0]?.parent ?? 0)
   })
 }
 

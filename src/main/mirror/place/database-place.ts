@@ -6,7 +6,7 @@ import type { ClientConfig } from 'pg'
 import type { NodeId } from '../../../shared/ids.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { isOverridden, namedServers } from '../../config/kept-settings.ts'
-import { isLater, readPlace, serversOf, termOf, writePlace, type Place } from '../../config/metadata-place.ts'
+import { isLater, readPlace, serversOf, writePlace, type Place } from '../../config/metadata-place.ts'
 import { forgetExternalDatabases, refuseEmbeddedAfterMove } from '../../directory/external-databases.ts'
 import { clientConfigOfUrl } from '../../postgres/connection.ts'
 import { postgresAccount } from '../../postgres/embedded/account.ts'
@@ -18,7 +18,7 @@ import {
   startEmbeddedPostgres,
   type EmbeddedPostgres,
 } from '../../postgres/embedded/supervisor.ts'
-import { isFencedFrom } from '../failover/rules.ts'
+import { isFencedFrom, succeeds } from '../failover/rules.ts'
 import type { MirrorHost } from '../host.ts'
 import { PRIMARY_LEASE_MS } from '../log/primary-lease.ts'
 import { installPendingDatabase, removeIncoming } from './incoming.ts'
@@ -120,9 +120,7 @@ export class DatabasePlace {
     const isRestore = place.epoch > this.#current.epoch
     this.#hasMoved = !isRestore && place.host === null
     this.isOutdated ||= isRestore || this.#hasMoved || this.host === null
-    const term = termOf(this.#current)
-    if (isRestore || this.#current.host === this.#node.nodeId)
-      this.#isSuperseded = !isRestore && termOf(place) > term && cluster.content?.resumedTerm !== term
+    if (isRestore || this.#current.host === this.#node.nodeId) this.#isSuperseded = succeeds(place, this.#current)
     // There is no failover before every node has stored this, so the first lease needs no grants.
     if (place.isLeased === true && this.#current.isLeased !== true && place.group === undefined)
       gate.primaryLeaseRenewed({ monotonicMs: monotonicMs(), wallMs: Date.now() }, PRIMARY_LEASE_MS)

@@ -155,7 +155,7 @@ export class Handover {
         { place: next, end, settings },
       )
       if (node.cluster.lockedBy !== null || place.current !== before || !place.keep(next))
-        throw new AdminError('a restore has begun meanwhile')
+        throw new AdminError('a restore or a failover has begun meanwhile')
       void news.exchange()
       await keepAsStandby(stateDir, { position: end + RECORD_HEADER_BYTES, limits, wasPrimary: cause === 'stop' })
       this.#standby.inherited()

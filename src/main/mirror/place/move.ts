@@ -61,7 +61,7 @@ export class MetadataMove {
     return this.#locked(async (movedTo, holder) => {
       if (movedTo !== null && movedTo !== serversOf(urls)) throw new AdminError(`the metadata has moved to ${movedTo}`)
       const rows = movedTo === null ? await this.#copy(urls, holder, progress) : 0
-      place.keep({ ...place.current, turn: place.current.turn + 1, host: null, urls })
+      place.keep({ ...place.current, turn: place.current.turn + 1, host: null, urls, forks: [] })
       const told = node.cluster.content === null ? [] : await news.exchange()
       const missing = node.cluster.nodeIds.filter((nodeId) => !told.includes(nodeId))
       return { rows, missing: missing.map((nodeId) => node.calls.nameOf(nodeId)) }

@@ -22,6 +22,8 @@ export interface StandbyReport {
   problems: string[]
   /** Why no failover would follow the loss of the host, or ''. */
   failoverObstacle: string
+  /** Set while the host does not answer, and a standby is expected to take over. */
+  isFailoverDue?: boolean
 }
 
 type Judged = Omit<StandbyReport, 'failoverObstacle'>
@@ -69,11 +71,12 @@ export class Standbys {
   }
 
   async refresh(): Promise<void> {
-    const { node, place } = this.#parts
+    const { node, place, logs } = this.#parts
     if (place.host === null || place.host === node.nodeId) return
-    const report = await node.calls
-      .call(place.host, REPORT, null)
-      .catch(() => unheard('the host of the database has not reported any standby'))
+    const report = await node.calls.call(place.host, REPORT, null).catch(() => ({
+      ...unheard('the host of the database has not reported any standby'),
+      isFailoverDue: logs.isFailoverDue() && logs.failoverFailure === '',
+    }))
     this.#heard = { failoverObstacle: `node ${place.host} runs an earlier version`, ...report }
   }
 
