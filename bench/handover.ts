@@ -68,9 +68,9 @@ try {
   await cluster.grow(2)
   const share = await shareOfSenders(await readyHost(cluster))
   say(`under small PUTs, sending the log to two standbys takes ${(100 * share).toFixed(1)} % of the host's CPU time`)
-  const ends = {
-    stop: (host: NodeProcess) => host.stop(),
-    'loss of power': (host: NodeProcess) => cluster.powerOff(host),
+  const ends: Record<string, (host: NodeProcess) => Promise<unknown>> = {
+    stop: (host) => host.stop(),
+    'loss of power': (host) => cluster.powerOff(host),
   }
   for (const [name, end] of Object.entries(ends))
     for (let round = 1; round <= ROUNDS; round++) {

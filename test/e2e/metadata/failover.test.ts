@@ -9,6 +9,7 @@ import { kill, processesIn } from '../../../src/main/postgres/embedded/postmaste
 import { clusterStatus, JoinedCluster } from '../../support/joined-cluster.ts'
 import type { NodeProcess } from '../../support/node-process.ts'
 import { signedRequest } from '../../support/raw-http.ts'
+import { startComposePostgres } from '../../support/servers/compose-postgres.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: JoinedCluster
@@ -33,6 +34,19 @@ const request = (node: NodeProcess, method: string, body?: string) =>
   })
 const untilWritten = (node: NodeProcess, body: string) =>
   patiently('a write is acknowledged', async () => (await request(node, 'PUT', body)).status === 200)
+const untilAllReady = () => Promise.all(cluster.nodes.map((node) => node.untilReady()))
+const known = (node: NodeProcess) => JSON.parse(readFileSync(join(node.stateDir, 'cluster.json'), 'utf8')) as object
+
+/** Resolves with the old host, which is off, and the new one. */
+async function failOver(): Promise<[NodeProcess, NodeProcess]> {
+  const host = await cluster.untilMayFailOver()
+  await cluster.powerOff(host)
+  const hasTaken = (node: NodeProcess) => node.postmasterPid() !== null
+  await patiently('a standby has taken over', () => cluster.running.some(hasTaken))
+  const taker = cluster.running.find(hasTaken)!
+  await patiently('it takes writes', () => cluster.write(taker).then(() => true))
+  return [host, taker]
+}
 
 test('after a loss of power, S3 goes on, space is freed without a confirmation, and the old host becomes a standby', async (t) => {
   const host = await cluster.untilMayFailOver()
@@ -92,12 +106,56 @@ test('the host overrules the fence of a failover that has had no result', async 
   const { epoch } = placeOf(host)
   const fence = { epoch, term: termOf(placeOf(host)) + 3, by: (await clusterStatus(candidate)).nodeId }
   await fenced.stop()
-  const file = join(fenced.stateDir, 'cluster.json')
-  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), fence }))
+  writeFileSync(join(fenced.stateDir, 'cluster.json'), JSON.stringify({ ...known(fenced), fence }))
   await fenced.start()
   assert.ok(termOf(placeOf(fenced)) > fence.term)
   assert.notEqual(host.postmasterPid(), null)
   await cluster.write(fenced)
+})
+
+test('a failover wins over a host that was resumed without knowing of it, and that host keeps its database', async () => {
+  const [host, taker] = await failOver()
+  const others = cluster.running
+  await Promise.all(others.map((node) => cluster.powerOff(node)))
+  // The old host was fenced, but has not heard of the result.
+  const { fence } = known(taker) as { fence: unknown }
+  writeFileSync(join(host.stateDir, 'cluster.json'), JSON.stringify({ ...known(host), fence }))
+  host.launch()
+  await patiently('the node warns of the failover', () =>
+    clusterStatus(host).then(
+      () => false,
+      (error: Error) => /may have succeeded there.*gone for good/.test(error.message),
+    ),
+  )
+  await host.admin('metadata', 'resume', '--missing-hosts-are-off')
+  await host.untilReady()
+
+  for (const node of others) node.launch()
+  await patiently('the old host has given way', () => host.postmasterPid() === null)
+  await untilAllReady()
+  await cluster.verify(taker)
+  assert.ok(readdirSync(join(host.stateDir, 'postgres')).some((name) => name.startsWith('replaced-')))
+})
+
+test("a database that has been on the operator's servers fails over again", async (t) => {
+  const [global, regional] = await Promise.all([
+    startComposePostgres('anvil_global', {}),
+    startComposePostgres('anvil_regional', {}),
+  ])
+  t.after(() => Promise.all([global.stop(), regional.stop()]))
+  const [node] = cluster.nodes as [NodeProcess]
+  await cluster.untilProtected(1)
+  Object.assign(node.env, { NEW_GLOBAL_DATABASE_URL: global.url, NEW_REGIONAL_DATABASE_URL: regional.url })
+  await node.admin('metadata', 'move')
+  await patiently('no node runs Postgres', () => cluster.nodes.every((one) => one.postmasters().length === 0))
+  await untilAllReady()
+  await cluster.untilProtected(1)
+  await Promise.all([global.kill9(), regional.kill9()])
+  await node.admin('metadata', 'restore')
+  await untilAllReady()
+  const [host, taker] = await failOver()
+  await cluster.verify(taker)
+  await host.start()
 })
 
 test('a Postgres that hangs is replaced, and a restore right after that failover brings everything back', async (t) => {
