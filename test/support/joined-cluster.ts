@@ -120,6 +120,17 @@ export class JoinedCluster {
     return this.running.find((one) => one.postmasterPid() !== null)!
   }
 
+  /** Turns the database's host off. Resolves with that node, and with the one that has taken over. */
+  async failOver(): Promise<[NodeProcess, NodeProcess]> {
+    const host = await this.untilMayFailOver()
+    await this.powerOff(host)
+    const patiently = { timeoutMs: 120_000, detail: () => this.logTails() }
+    const findTaker = () => this.running.find((node) => node.postmasterPid() !== null)
+    const taker = await until('a standby has taken over', findTaker, patiently)
+    await until('it takes writes', () => this.write(taker).then(() => true), patiently)
+    return [host, taker]
+  }
+
   async write(node: NodeProcess): Promise<void> {
     for (const size of [...SIZES, ...SIZES]) {
       const seed = this.written.size

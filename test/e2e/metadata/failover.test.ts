@@ -9,7 +9,6 @@ import { kill, processesIn } from '../../../src/main/postgres/embedded/postmaste
 import { clusterStatus, JoinedCluster } from '../../support/joined-cluster.ts'
 import type { NodeProcess } from '../../support/node-process.ts'
 import { signedRequest } from '../../support/raw-http.ts'
-import { startComposePostgres } from '../../support/servers/compose-postgres.ts'
 import { until } from '../../support/until.ts'
 
 let cluster: JoinedCluster
@@ -36,17 +35,6 @@ const untilWritten = (node: NodeProcess, body: string) =>
   patiently('a write is acknowledged', async () => (await request(node, 'PUT', body)).status === 200)
 const untilAllReady = () => Promise.all(cluster.nodes.map((node) => node.untilReady()))
 const known = (node: NodeProcess) => JSON.parse(readFileSync(join(node.stateDir, 'cluster.json'), 'utf8')) as object
-
-/** Resolves with the old host, which is off, and the new one. */
-async function failOver(): Promise<[NodeProcess, NodeProcess]> {
-  const host = await cluster.untilMayFailOver()
-  await cluster.powerOff(host)
-  const hasTaken = (node: NodeProcess) => node.postmasterPid() !== null
-  await patiently('a standby has taken over', () => cluster.running.some(hasTaken))
-  const taker = cluster.running.find(hasTaken)!
-  await patiently('it takes writes', () => cluster.write(taker).then(() => true))
-  return [host, taker]
-}
 
 test('after a loss of power, S3 goes on, space is freed without a confirmation, and the old host becomes a standby', async (t) => {
   const host = await cluster.untilMayFailOver()
@@ -114,7 +102,7 @@ test('the host overrules the fence of a failover that has had no result', async 
 })
 
 test('a failover wins over a host that was resumed without knowing of it, and that host keeps its database', async () => {
-  const [host, taker] = await failOver()
+  const [host, taker] = await cluster.failOver()
   const others = cluster.running
   await Promise.all(others.map((node) => cluster.powerOff(node)))
   // The old host was fenced, but has not heard of the result.
@@ -135,27 +123,6 @@ test('a failover wins over a host that was resumed without knowing of it, and th
   await untilAllReady()
   await cluster.verify(taker)
   assert.ok(readdirSync(join(host.stateDir, 'postgres')).some((name) => name.startsWith('replaced-')))
-})
-
-test("a database that has been on the operator's servers fails over again", async (t) => {
-  const [global, regional] = await Promise.all([
-    startComposePostgres('anvil_global', {}),
-    startComposePostgres('anvil_regional', {}),
-  ])
-  t.after(() => Promise.all([global.stop(), regional.stop()]))
-  const [node] = cluster.nodes as [NodeProcess]
-  await cluster.untilProtected(1)
-  Object.assign(node.env, { NEW_GLOBAL_DATABASE_URL: global.url, NEW_REGIONAL_DATABASE_URL: regional.url })
-  await node.admin('metadata', 'move')
-  await patiently('no node runs Postgres', () => cluster.nodes.every((one) => one.postmasters().length === 0))
-  await untilAllReady()
-  await cluster.untilProtected(1)
-  await Promise.all([global.kill9(), regional.kill9()])
-  await node.admin('metadata', 'restore')
-  await untilAllReady()
-  const [host, taker] = await failOver()
-  await cluster.verify(taker)
-  await host.start()
 })
 
 test('a Postgres that hangs is replaced, and a restore right after that failover brings everything back', async (t) => {

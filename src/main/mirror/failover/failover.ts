@@ -13,7 +13,7 @@ import { Heartbeats, POSTGRES_SILENT_MS } from './heartbeats.ts'
 import { OwnVoter } from './own-voter.ts'
 import { takePartInFailovers } from './participant.ts'
 import { Readiness } from './readiness.ts'
-import { SUSPECT_MS } from './rules.ts'
+import { isFencedFrom, SUSPECT_MS } from './rules.ts'
 
 export interface FailoverOptions {
   standby: OwnStandby
@@ -127,9 +127,10 @@ export class Failover {
 
   #workOfHost(): ((candidate: Candidate) => Promise<void>) | null {
     const { node, place, logs } = this.#parts
-    const isAnyFenced = place.isFenced || [...this.#heartbeats.running.values()].some(({ isFenced }) => isFenced)
-    if (!isAnyFenced || place.embedded === null || logs.regional.failure !== '' || this.#options.isHandingOver())
-      return null
+    const { running, isPostgresAlive } = this.#heartbeats
+    const isAnyFenced = [node.cluster, ...running.values()].some(({ fence }) => isFencedFrom(place.current, fence))
+    const isWorking = place.embedded !== null && isPostgresAlive && logs.regional.failure === ''
+    if (!isAnyFenced || !isWorking || this.#options.isHandingOver()) return null
     return async (candidate) => {
       await stayPrimary(this.#parts, candidate)
       node.logger.warn(

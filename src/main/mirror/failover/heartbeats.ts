@@ -6,6 +6,7 @@ import { randomUUID } from 'node:crypto'
 import type { NodeId } from '../../../shared/ids.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { callKind } from '../../cluster/calls.ts'
+import type { Fence } from '../../cluster/known-cluster.ts'
 import { termOf } from '../../config/metadata-place.ts'
 import type { MirrorParts } from '../host.ts'
 import { leaseClockMs } from '../log/lease-clock.ts'
@@ -22,7 +23,8 @@ interface Timestamp {
 export interface Heartbeat {
   /** The last timestamp of the host that this node has accepted. */
   grant: Timestamp | null
-  isFenced: boolean
+  /** The last fence that the node has accepted. */
+  fence: Fence | null
   /** Whether the node has enough of its drives to prove how far it has confirmed the log. */
   isWitness: boolean
   voter: VoterState | null
@@ -126,7 +128,7 @@ export class Heartbeats {
     const asked = { monotonicMs: monotonicMs(), wallMs: Date.now() }
     const beat = {
       grant: this.#grant,
-      isFenced: place.isFenced,
+      fence: node.cluster.fence,
       isWitness: this.#isWitness(),
       voter: this.#options.voter(),
     }

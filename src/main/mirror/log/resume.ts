@@ -1,6 +1,7 @@
 /**
  * `anvil admin metadata resume`. A server commits nothing while half of its receivers are away, because a restore or
- * a failover on their hosts could have replaced it. The operator can rule that out. The roster then keeps only the live receivers.
+ * a failover on their hosts could have replaced it. The operator can rule that out.
+ * The roster then keeps only the live receivers.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AdminError } from '../../../shared/admin-error.ts'

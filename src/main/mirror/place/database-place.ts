@@ -132,8 +132,8 @@ export class DatabasePlace {
   }
 
   /**
-   * Goes over to a later place. After a handover or a failover, the node goes on. After a restore or a move to other servers, its
-   * caches and connections are of no use, so it starts again.
+   * Goes over to a later place. After a handover or a failover, the node goes on. After a restore or a move to
+   * other servers, its caches and connections are of no use, so it starts again.
    */
   async adopt(place: Place): Promise<void> {
     const { host } = this.#current
