@@ -98,7 +98,7 @@ test('the host overrules the fence of a failover that has had no result', async 
   await fenced.start()
   assert.ok(termOf(placeOf(fenced)) > fence.term)
   assert.notEqual(host.postmasterPid(), null)
-  await cluster.write(fenced)
+  // The next test loses the host at once, before every node has seen that this one is in the roster again.
 })
 
 test('a failover wins over a host that was resumed without knowing of it, and that host keeps its database', async () => {

@@ -3,6 +3,7 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import type { MirrorParts } from '../host.ts'
 import { withSetting } from '../log/quorum.ts'
 import { setsOf } from '../log/roster.ts'
+import { readRoster } from '../log/roster-table.ts'
 import { isEndOfLog } from '../log/timelines.ts'
 import { incomingFolder } from '../place/incoming.ts'
 import type { OwnStandby } from '../standby/own-standby.ts'
@@ -19,12 +20,15 @@ export async function takeOver(
 ): Promise<void> {
   const { node, place, logs } = parts
   const { roster: lastSeen } = logs.regional.state!
-  await candidate.ask(setsOf(lastSeen))
-  const silence = new Map([...candidate.views].map(([nodeId, { silentMs }]) => [nodeId, silentMs]))
-  if (!stopsAll(silence.keys(), setsOf(lastSeen)))
-    throw new Deferred("more than half of the mirror's hosts must answer")
-  if (!isSuspected(setsOf(lastSeen), silence)) throw new Deferred('other hosts still reach the database')
   await standby.use(async (server, discard) => {
+    // The roster may have changed just before the loss, so either view can be the older one. The proof decides.
+    const applied = await server.inRegionalDatabase((client) => readRoster(client, 'regional'))
+    const rosters = [applied, lastSeen].map(setsOf)
+    await candidate.ask(rosters)
+    const silence = new Map([...candidate.views].map(([nodeId, { silentMs }]) => [nodeId, silentMs]))
+    if (!rosters.some((sets) => stopsAll(silence.keys(), sets)))
+      throw new Deferred("more than half of the mirror's hosts must answer")
+    if (!rosters.some((sets) => isSuspected(sets, silence))) throw new Deferred('other hosts still reach the database')
     if (!isOnTimelineOf(candidate.before, server.timeline))
       throw new Deferred("this node's standby has not followed the last failover")
     const has = { log: lastSeen.log_id, timeline: server.timeline, position: await server.replayed() }
@@ -54,7 +58,7 @@ export async function takeOver(
  */
 export async function stayPrimary({ logs }: MirrorParts, candidate: Candidate): Promise<void> {
   const { regional } = logs
-  await candidate.ask(setsOf(regional.state!.roster))
+  await candidate.ask([setsOf(regional.state!.roster)])
   if (!stopsRivals(candidate.views.keys(), setsOf(regional.state!.roster)))
     throw new Deferred("more than half of the mirror's hosts must answer")
   const { timeline, flushed } = regional.state!

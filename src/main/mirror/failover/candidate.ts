@@ -46,21 +46,24 @@ export class Candidate {
   }
 
   /** Asks all nodes, but does not wait for the dead ones. @throws Deferred if one knows another place */
-  async ask(sets: readonly NodeId[][]): Promise<void> {
+  async ask(rosters: readonly NodeId[][][]): Promise<void> {
     const { node, news } = this.#parts
     const { calls, cluster, nodeId } = node
     const views = new Map<NodeId, NodeView>()
     const enough = Promise.withResolvers<void>()
     const asking = [nodeId, ...cluster.nodeIds].map(async (one) => {
       for (const [from, view] of await calls.callEach([one], VIEW, null)) views.set(from, view)
-      if (stopsAll(views.keys(), sets)) setTimeout(enough.resolve, STRAGGLERS_MS)
+      if (rosters.some((sets) => stopsAll(views.keys(), sets))) setTimeout(enough.resolve, STRAGGLERS_MS)
     })
     await Promise.race([Promise.all(asking), enough.promise])
     for (const [one, view] of views) this.views.set(one, view)
     const differing = [...this.views].filter(
       ([, { place }]) => isLater(place, this.before) || isLater(this.before, place),
     )
-    await news.exchange(differing.map(([one]) => one))
+    // The news may start this process again, which waits for the attempt. So the attempt must not wait for the news.
+    if (differing.length > 0) void news.exchange(differing.map(([one]) => one))
+    if (differing.some(([, { place }]) => isLater(place, this.before)))
+      throw new Overtaken('the metadata has a new place')
     if (this.#parts.place.current !== this.before) throw new Overtaken('the metadata has a new place')
   }
 
