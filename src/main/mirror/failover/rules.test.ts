@@ -22,6 +22,8 @@ test('a database may be deleted only if failovers have led from it to the new on
   assert.ok(!succeeds(failedOver(first, c, 3), second), 'it has branched off earlier')
   assert.ok(!succeeds(placeOfTerm(first, { epoch: 0, term: 3, by: a }, null), second), 'the old host has gone on')
   assert.ok(!succeeds(second, { ...first, resumedMs: 1 }), 'an operator has let this one go on')
+  const resumed = { ...first, resumedMs: 1 }
+  assert.ok(!succeeds(failedOver(resumed, b, 2), resumed), 'the standby has heard only of the place')
   assert.ok(!succeeds({ ...second, epoch: 1 }, first), 'a restore may have left commits out')
 })
 

@@ -102,6 +102,8 @@ export const placeOfTerm = (before: Place, { term, by }: Fence, fork: Fork | nul
   term,
   turn: before.turn + 1,
   host: by,
+  // A standby may lack the commits since a resumption, so `succeeds` must not hold for the resumed database.
+  resumedMs: fork === null ? before.resumedMs : undefined,
   forks: [...(before.forks ?? []), ...(fork === null ? [] : [fork])].slice(-KEPT_FORKS),
 })
 

@@ -13,7 +13,7 @@ import type { MirrorParts } from '../host.ts'
 
 /** The input has the nodes that must not be dropped, and the output the receivers that the node has dropped as a keeper. */
 const RESUME = callKind<NodeId[], NodeId[]>('mirror/resume', 30_000)
-/** Ends the node's fence. The term of the place stays, so a failover that has succeeded still wins when its hosts are back. */
+/** Ends the node's fence. The term of the place stays, so this overrules no failover that has succeeded. */
 const LIFT_FENCE = callKind<null, void>('mirror/lift-fence')
 /** Lets the host of the embedded Postgres note in the place that its database may now differ from another one. */
 const NOTE_RESUMPTION = callKind<null, void>('mirror/note-resumption', 10_000)
@@ -32,13 +32,19 @@ export function resumeCommits(parts: MirrorParts): () => Promise<{ dropped: stri
     if (place.isFenced) cluster.update({ fence: { ...cluster.fence!, isLifted: true } })
     await logs.look()
   })
-  calls.handle(NOTE_RESUMPTION, async () => {
-    if (place.embedded === null) return
+  const noteResumption = async (): Promise<void> => {
+    if (place.embedded === null || place.current.group === undefined) return
     place.keep({ ...place.current, turn: place.current.turn + 1, resumedMs: Date.now() })
     await news.exchange()
-  })
+  }
+  calls.handle(NOTE_RESUMPTION, noteResumption)
   calls.handle(IS_NEEDED, () => logs.regional.whyUnable === '' || cluster.lockedBy !== null)
-  calls.handle(RESUME, async (needed) => (await Promise.all(logs.mirrored.map((watch) => watch.resume(needed)))).flat())
+  calls.handle(RESUME, async (needed) => {
+    const dropped = (await Promise.all(logs.mirrored.map((watch) => watch.resume(needed)))).flat()
+    // The receivers may have gone only after `allowForFailovers` has looked.
+    if (dropped.length > 0) await noteResumption()
+    return dropped
+  })
   return async () => {
     const running = [nodeId, ...(await news.exchange())]
     if (!logs.isWatching) return { dropped: [] }
