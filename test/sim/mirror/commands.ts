@@ -1,7 +1,6 @@
 /** A restore, a handover, a stop and `resume` in the simulator. They take each decision with the real code. */
-import { isLater, type Place } from '../../../src/main/config/metadata-place.ts'
+import { isLater, termOf, type Place } from '../../../src/main/config/metadata-place.ts'
 import { settingText, withNewHost } from '../../../src/main/mirror/log/quorum.ts'
-import type { Roster } from '../../../src/main/mirror/log/roster.ts'
 import { forksFrom, isEndOfLog } from '../../../src/main/mirror/log/timelines.ts'
 import {
   isOnlyDatabase,
@@ -16,15 +15,25 @@ import { Database } from './database.ts'
 import type { Host } from './host.ts'
 import { LEASE_MS, type Work, type World } from './world.ts'
 
-/** @param isPlanned whether the operator has stopped the database's host for it, which has handed the database over */
-export function* restore(world: World, on: Host, isPlanned: boolean): Work {
+interface RestoreOptions {
+  /** Whether the operator has stopped the database's host for it, which has handed the database over. */
+  isPlanned?: boolean
+  /** Whether the operator states that the missing hosts are off. By default, only if they are gone for good. */
+  areOff?: boolean
+  /** The restore waits for this work after it has asked the hosts. */
+  beforeLocks?: Work
+  /** The restore waits for this work before it reads the log. */
+  afterLocks?: Work
+}
+
+export function* restore(world: World, on: Host, options: RestoreOptions = {}): Work {
   if (on.isRestoring) return
   on.isRestoring = true
   const present = world.nodes.filter((host) => world.reaches(on, host))
   const latest = present.map((host) => host.place).reduce((one, other) => (isLater(other, one) ? other : one))
   const current = present.filter((host) => mayUnlock(host.place, latest))
   const hasOwn = on.place.host === on.id && !on.database.isDestroyed
-  const next = hasOwn ? null : yield* restoreWith(world, on, present, latest, isPlanned)
+  const next = hasOwn ? null : yield* restoreWith(world, on, present, latest, options)
   if (next !== null) {
     // This ends the processes of the node. The others hear of it unless a fault comes first.
     on.adopt(next)
@@ -35,12 +44,17 @@ export function* restore(world: World, on: Host, isPlanned: boolean): Work {
   on.isRestoring = false
 }
 
-function* restoreWith(world: World, on: Host, present: Host[], place: Place, isPlanned: boolean): Work<Place | null> {
+function* restoreWith(
+  world: World,
+  on: Host,
+  present: Host[],
+  place: Place,
+  options: RestoreOptions,
+): Work<Place | null> {
   const missing = world.nodes.filter((host) => !present.includes(host))
   const rosters = new Map(present.filter((host) => host.rosters.length > 0).map((host) => [host.id, host.rosters]))
   const hosts = { place, present: new Set(present.map(({ id }) => id)), missing: missing.map(({ id }) => id), rosters }
-  // The operator says that hosts are off only if they are gone for good.
-  const areOff = missing.length > 0 && missing.every(({ isDestroyed }) => isDestroyed)
+  const { isPlanned = false, areOff = missing.length > 0 && missing.every(({ isDestroyed }) => isDestroyed) } = options
   for (const host of present.filter(({ lockedBy }) => lockedBy !== null && !hosts.present.has(lockedBy))) {
     if (!areOff) return null
     host.lockedBy = null
@@ -56,22 +70,16 @@ function* restoreWith(world: World, on: Host, present: Host[], place: Place, isP
     .toSorted((a, b) => a.place.epoch - b.place.epoch || a.timeline - b.timeline)
     .at(-1)
   if (backup === undefined) return null
-  const locked: { host: Host; ends: WalPlace[]; isDriveNew: boolean; confirmedMs: number }[] = []
+  const locked: LockedHost[] = []
   // Asking the hosts can take so long that another restore ends meanwhile.
   if (world.random.chance(0.2)) yield world.random.between(1, 80) * 100
+  yield* options.beforeLocks ?? []
   for (const host of present) {
     yield* world.delay()
     if (!world.reaches(on, host) || lockRefusal(host, place, on.id) !== null) return null
-    host.lockedBy = on.id
-    host.disconnect()
-    for (const one of world.databases) if (one.machine === host && one.place.host !== null) one.stop(0)
-    locked.push({
-      host,
-      ends: host.endsIn(backup.place.epoch),
-      isDriveNew: host.isDriveNew,
-      confirmedMs: host.confirmedMs,
-    })
+    locked.push(lock(world, host, on, backup.place.epoch))
   }
+  yield* options.afterLocks ?? []
   yield world.random.between(1, 10) * 100
   const ends = locked.flatMap((one) => one.ends)
   const path = backup.place.epoch === place.epoch ? forksFrom(backup.timeline, place, ends) : []
@@ -79,6 +87,8 @@ function* restoreWith(world: World, on: Host, present: Host[], place: Place, isP
   const source = path.length === 0 ? backup : world.databases.find((one) => one.place.forks?.at(-1) === path.at(-1))!
   const { timeline } = source
   const end = Math.max(source.base, ...ends.filter((one) => one.timeline === timeline).map((one) => one.position))
+  const nextTimeline = Math.max(timeline, termOf(place), ...locked.map(({ usedTimeline }) => usedTimeline)) + 1
+  for (const host of present) host.timelineMark = nextTimeline
   const roster = source.rosterAt(end)
   const evidence = locked.map(({ host, ends: its, isDriveNew }) => ({
     nodeId: host.id,
@@ -102,16 +112,34 @@ function* restoreWith(world: World, on: Host, present: Host[], place: Place, isP
   if (path.length > 0) world.count('restores across a failover')
   world.require(!isWhole || source.hasAcknowledged(end), 'a whole restore lacks an acknowledged write')
   world.require(!old.isReplaced || areOff, 'two restores have replaced the same database')
-  world.successors.set(place.epoch, open(world, on, source, end, roster))
+  world.successors.set(place.epoch, open(world, on, source, end, nextTimeline))
   return old.successor!.place
 }
 
-function open(world: World, on: Host, source: Database, end: number, roster: Roster): Database {
+interface LockedHost {
+  host: Host
+  ends: WalPlace[]
+  isDriveNew: boolean
+  confirmedMs: number
+  /** The highest timeline that a restore or a failover has used, as far as the host knows. */
+  usedTimeline: number
+}
+
+function lock(world: World, host: Host, by: Host, epoch: number): LockedHost {
+  host.lockedBy = by.id
+  host.disconnect()
+  for (const one of world.databases) if (one.machine === host && one.place.host !== null) one.stop(0)
+  const { isDriveNew, confirmedMs, timelineMark, fence, held } = host
+  const usedTimeline = Math.max(timelineMark, fence?.term ?? 0, ...[...held.keys()].map(({ timeline }) => timeline))
+  return { host, ends: host.endsIn(epoch), isDriveNew, confirmedMs, usedTimeline }
+}
+
+function open(world: World, on: Host, source: Database, end: number, timeline: number): Database {
+  const roster = source.rosterAt(end)
   const epoch = world.databases.length
   const place = { epoch, turn: 0, host: on.id, urls: null, replacedLogs: [], isLeased: on.place.isLeased }
   const emptied = { ...roster, version: roster.version + 1, epoch, members: [], previous: null, invited: [] }
   on.hasGapNote = false
-  const timeline = Math.max(...world.databases.map((one) => one.timeline)) + 1
   return new Database(world, place, on, [...source.log.slice(0, end), { roster: emptied }], timeline)
 }
 

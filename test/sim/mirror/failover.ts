@@ -137,6 +137,7 @@ function ask(world: World, node: Host): Host[] {
 function* fence(world: World, node: Host, asked: readonly Host[], database: Database) {
   const before = node.place
   const fences = asked.flatMap((other) => other.fence ?? [])
+  const used = Math.max(database.timeline, ...asked.map(({ timelineMark }) => timelineMark))
   yield* world.delay()
   const living = world.nodes.filter(({ isDestroyed }) => !isDestroyed)
   if (2 * living.filter((other) => world.reaches(node, other)).length <= living.length) return null
@@ -144,7 +145,7 @@ function* fence(world: World, node: Host, asked: readonly Host[], database: Data
   const rival = world.nodes.find((one) => one !== node && one.id === last.candidate && world.reaches(node, one))
   if (rival !== undefined && last.term > termOf(before) && (rival.isCandidate || isLater(rival.place, before)))
     return null
-  world.claim = nextClaim(last, node.id, before, database.timeline, fences)
+  world.claim = nextClaim(last, node.id, before, used, fences)
   const wanted = { epoch: before.epoch, term: world.claim.term, by: node.id }
   const hosts = []
   const ends = []

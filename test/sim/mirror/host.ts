@@ -43,6 +43,8 @@ export class Host {
   /** Whether the drive has taken the place of a lost one, and has not caught up yet. */
   isDriveNew = false
   hasGapNote = false
+  /** The highest timeline that a restore has noted on the drive. */
+  timelineMark = 0
 
   // In the node's memory
   machine!: MirrorMachine
@@ -286,6 +288,7 @@ export class Host {
       if (this.#world.nowMs < this.streamBrokenUntilMs && stream?.host === this) database.streams.delete(name)
       if (!database.answers(this) || this.#world.nowMs < this.streamBrokenUntilMs) continue
       if (stream !== undefined && stream.host !== this) continue
+      if (stream === undefined && this.#holdsOtherHistory(database)) continue
       const confirmed = Math.min(database.log.length, (this.held.get(database) ?? database.base) + STREAMED)
       const isCatchingUp = stream?.isCatchingUp !== false && confirmed < database.log.length
       this.held.set(database, confirmed)
@@ -294,6 +297,11 @@ export class Host {
       database.slots.add(name)
       database.streams.set(name, { host: this, confirmed, isCatchingUp })
     }
+  }
+
+  /** Pieces of the log are named by timeline and position, so a drive cannot hold two histories of one timeline. */
+  #holdsOtherHistory(database: Database): boolean {
+    return [...this.held.keys()].some((other) => other !== database && other.timeline === database.timeline)
   }
 
   /** Does what lone-log.ts does, and opens the S3 port when the mirror has started. */

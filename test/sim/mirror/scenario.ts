@@ -33,7 +33,7 @@ const FIRST_ROSTER: Roster = {
 /** Returns how often each kind of thing has happened. @throws Error if a rule is broken */
 export function play(seed: number): Record<string, number> {
   const world = new World(seed)
-  const machines = build(world)
+  const machines = build(world, randomShape(world))
   const { random } = world
   const faultChance = random.pick([0.02, 0.05, 0.1])
   // Each run leaves some kinds of faults out, so that the others meet more often.
@@ -51,17 +51,29 @@ export function play(seed: number): Record<string, number> {
     }
     if (random.chance(0.03)) random.pick(machines).start()
     const impatient = random.pick(world.nodes)
-    if (random.chance(restoreChance) && impatient.isOn) world.spawn(impatient, restore(world, impatient, false))
+    if (random.chance(restoreChance) && impatient.isOn) world.spawn(impatient, restore(world, impatient))
   }
   world.say('the faults end')
   recover(world, machines)
   return world.counts
 }
 
-function build(world: World): Host[] {
+interface Shape {
+  count: number
+  isEmbedded: boolean
+  /** Whether failovers are on. */
+  isLeased: boolean
+}
+
+function randomShape(world: World): Shape {
   const count = world.random.pick([1, 2, 3, 3, 4, 4, 5, 6])
   const isEmbedded = count === 1 || world.random.chance(0.7)
   const isLeased = isEmbedded && count >= 3 && world.random.chance(0.7)
+  return { count, isEmbedded, isLeased }
+}
+
+/** Starts the cluster. Returns the hosts, with that of an operator's server. */
+export function build(world: World, { count, isEmbedded, isLeased }: Shape): Host[] {
   const first = isEmbedded ? ('n0' as Host['id']) : null
   const place = { epoch: 0, turn: 0, host: first, urls: null, replacedLogs: [], isLeased }
   for (let i = 0; i < count; i++) world.nodes.push(new Host(world, `n${i}`, place))
@@ -76,7 +88,7 @@ function build(world: World): Host[] {
 const isRunningNode = (world: World, host: Host): boolean => host.isOn && world.nodes.includes(host)
 const databasesOn = (world: World, host: Host): Database[] => world.databases.filter(({ machine }) => machine === host)
 
-function loseDatabase(world: World, host: Host): void {
+export function loseDatabase(world: World, host: Host): void {
   if (!world.databases[0]!.hasBackup) return
   for (const database of databasesOn(world, host)) {
     database.isDestroyed = true
@@ -108,6 +120,7 @@ const FAULTS: Record<string, (world: World, host: Host, machines: Host[]) => voi
     if (world.nodes.length === 1) return
     host.disconnect()
     host.held.clear()
+    host.timelineMark = 0
     host.isDriveNew = true
   },
   'lost database': loseDatabase,
@@ -133,11 +146,11 @@ const FAULTS: Record<string, (world: World, host: Host, machines: Host[]) => voi
     world.claim = { term: 0, candidate: null }
   },
   'planned restore'(world, host) {
-    if (isRunningNode(world, host)) world.spawn(host, restore(world, host, true))
+    if (isRunningNode(world, host)) world.spawn(host, restore(world, host, { isPlanned: true }))
   },
 }
 
-function tick(world: World): void {
+export function tick(world: World): void {
   world.tick()
   for (const host of world.nodes) {
     const { database } = host
@@ -148,7 +161,7 @@ function tick(world: World): void {
 }
 
 /** An operator runs what the status advises, until each node writes and the mirror has all its members. */
-function recover(world: World, machines: Host[]): void {
+export function recover(world: World, machines: Host[]): void {
   const [beganMs, living] = [world.nowMs, world.nodes.filter(({ isDestroyed }) => !isDestroyed)]
   for (const host of machines) host.side = host.pausedUntilMs = host.streamBrokenUntilMs = host.noHeartbeatsUntilMs = 0
   const isWhole = (): boolean => {
@@ -167,7 +180,7 @@ function recover(world: World, machines: Host[]): void {
     for (let ms = 0; ms < OPERATOR_MS; ms += TICK_MS) tick(world)
     const holder = living.find(({ id }) => living.some(({ lockedBy }) => lockedBy === id))
     const on = holder ?? world.random.pick(living)
-    if (on.isOn) world.spawn(on, restore(world, on, false))
+    if (on.isOn) world.spawn(on, restore(world, on))
     for (const host of living) if (host.isOn) world.spawn(host, resume(world, host))
   }
 }
