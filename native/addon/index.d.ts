@@ -168,9 +168,6 @@ export interface EngineStats {
 /** The CPU kernels in use. */
 export declare function features(): Array<string>
 
-/** Frees what `listWal` has found. */
-export declare function forgetListedWal(): void
-
 export declare function forgetPg(pgId: number): void
 
 export declare function foundVoterGroup(): Promise<undefined>
@@ -352,7 +349,7 @@ export declare function readReady(handle: number): Promise<number>
 /** Frees the waiting bytes. The next readReady reads again what was not consumed. */
 export declare function readRelease(handle: number): void
 
-/** Reads some megabytes of what `listWal` has found, up to the first gap. */
+/** Reads some megabytes of a log, up to the first gap. */
 export declare function readWal(from: LogPlace): Promise<Buffer>
 
 /** Rebuilds the shard of `index` from k others and writes it durably to its member. */

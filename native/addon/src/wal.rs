@@ -187,18 +187,9 @@ pub fn list_wal(env: &Env, from: Option<LogPlace>) -> napi::Result<PromiseRaw<'_
     })
 }
 
-/// Reads some megabytes of what `listWal` has found, up to the first gap.
+/// Reads some megabytes of a log, up to the first gap.
 #[napi]
 pub fn read_wal(env: &Env, from: LogPlace) -> napi::Result<PromiseRaw<'_, Buffer>> {
     let reading = async move { Ok(engine()?.wal.stored.read(position(&from)?).await) };
     guard::promise(env, reading, Buffer::from)
-}
-
-/// Frees what `listWal` has found.
-#[napi]
-pub fn forget_listed_wal() -> napi::Result<()> {
-    guard::sync(|| {
-        engine()?.wal.stored.forget();
-        Ok(())
-    })
 }

@@ -74,8 +74,6 @@ export interface NativeWal {
    * @param from lists only the rest of this log
    */
   listWal(from?: LogPlace | null): Promise<LogPlace[]>
-  /** Reads some megabytes of what the last `listWal` has found. It stops at a gap, so the result may be empty. */
+  /** Reads some megabytes of a log from the open drives. It stops at a gap, so the result may be empty. */
   readWal(from: LogPlace): Promise<Buffer>
-  /** Frees what the last `listWal` has found. */
-  forgetListedWal(): void
 }

@@ -179,7 +179,6 @@ test('an old backup and its log go when a new one is complete, and not before th
   await until('the log has come to the end of the newest backup', () =>
     Promise.resolve(rig.native.walStatus(0).position >= newest.end.position),
   )
-  await rig.native.listWal()
   for (let position = second.start.position; position < newest.end.position;) {
     const { length } = await rig.native.readWal({ log: 0, timeline: second.start.timeline, position })
     assert.ok(length > 0, 'what both of them need is there')

@@ -130,6 +130,25 @@ test('a receiver that was behind at a promotion gets the rest of the old timelin
   assert.ok(position >= mirror.status().wholeSince, 'there is no gap between the timelines')
 })
 
+test('the end of a log is found behind any amount of it, and a trim does not disturb a reader', async (t) => {
+  const mirror = await receiver(t)
+  const primary = await started(t)
+  for (const bytes of [0, 1 << 20, 3 << 20, 40 << 20]) {
+    mirror.start(primary)
+    await mirror.untilReceived(primary)
+    await sql(primary, `SELECT pg_logical_emit_message(false, '', repeat('x', ${bytes}), true)`)
+    await mirror.untilReceived(primary)
+    await mirror.stop()
+    const end = { log: mirror.log, timeline: 1, position: mirror.status().position }
+    const [listed, ...others] = (await native.listWal()).filter(({ log }) => log === mirror.log)
+    assert.deepEqual(others, [])
+    // A record that was being written at the stop may be there, too.
+    assert.ok(listed!.position >= end.position)
+    await native.trimWal([{ ...end, position: 0 }])
+    assert.ok((await native.readWal({ ...end, position: listed!.position - 100 })).length >= 100)
+  }
+})
+
 test('a promoted standby that lacks commits is refused, unless a restore has left them out', async (t) => {
   const mirror = await receiver(t)
   const primary = await started(t)

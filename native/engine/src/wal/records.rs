@@ -2,6 +2,8 @@
 //! system's bucket and in a placement group that no database row names. Its blob id contains the number of the log and the WAL position, so the keys
 //! sort in the order of the WAL.
 
+use std::ops::RangeInclusive;
+
 use anvil_store::limits::{METADATA_BUCKET, METADATA_GROUP};
 use anvil_store::{DriveStore, ShardKey};
 
@@ -12,7 +14,7 @@ const PAGE: usize = 1000;
 const LONGEST_RECORD_BYTES: u64 = 2 << 20;
 
 /// A position in the WAL. Positions of different timelines cannot be compared.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct WalPosition {
     pub log: u32,
     pub timeline: u32,
@@ -23,6 +25,13 @@ impl WalPosition {
     /// Whether both are in the same timeline of the same log.
     pub(super) fn is_beside(self, other: WalPosition) -> bool {
         (self.log, self.timeline) == (other.log, other.timeline)
+    }
+
+    pub(super) fn advanced(self, bytes: u64) -> WalPosition {
+        WalPosition {
+            position: self.position.saturating_add(bytes),
+            ..self
+        }
     }
 
     /// No record that begins before the result holds the byte at this position.
@@ -77,32 +86,42 @@ pub(super) fn position_of(key: &ShardKey) -> Option<WalPosition> {
     })
 }
 
-/// The WAL records on the drive, in order. They are in the first bucket of its index, between the blobs of backups.
-/// With `from`, only those of the same log that end behind it, or are of a later timeline.
-pub async fn stored_wal(store: &DriveStore, from: Option<WalPosition>) -> Result<Vec<StoredWal>> {
+/// The positions of all logs, or with `from`, those of the records that may hold the rest of that log.
+pub fn rest_of(from: Option<WalPosition>) -> RangeInclusive<WalPosition> {
+    let first = from.map_or(WalPosition::default(), WalPosition::earliest_record);
+    first..=WalPosition {
+        log: from.map_or(u32::MAX, |from| from.log),
+        timeline: u32::MAX,
+        position: u64::MAX,
+    }
+}
+
+/// The first `limit` WAL records on the drive that begin within `range`, in order. They are in the first bucket of its
+/// index, between the blobs of backups.
+pub async fn stored_wal(
+    store: &DriveStore,
+    range: RangeInclusive<WalPosition>,
+    limit: usize,
+) -> Result<Vec<StoredWal>> {
     let mut held = Vec::new();
-    let mut cursor = from.map(|from| {
-        // A listing begins behind its cursor.
-        let first = key(from.earliest_record());
-        let blob = u128::from_be_bytes(first.blob)
-            .saturating_sub(1)
-            .to_be_bytes();
+    let (first, last) = (key(*range.start()), key(*range.end()));
+    // A listing begins behind its cursor.
+    let before = u128::from_be_bytes(first.blob).checked_sub(1);
+    let mut cursor = before.map(|blob| {
+        let blob = blob.to_be_bytes();
         ShardKey { blob, ..first }.as_cursor()
     });
     loop {
-        let (page, next) = store.list(cursor, PAGE, u64::MAX).await?;
+        let (page, next) = store.list(cursor, PAGE.min(limit), u64::MAX).await?;
         for record in &page {
-            if record.key.bucket != METADATA_BUCKET {
+            if record.key.bucket != METADATA_BUCKET || record.key.blob > last.blob {
                 return Ok(held);
             }
-            if let Some(at) = position_of(&record.key).filter(|_| record.sealed) {
-                let bytes = record.bytes;
-                let stored = StoredWal { at, bytes };
-                match from {
-                    Some(from) if at.log != from.log => return Ok(held),
-                    Some(from) if at.is_beside(from) && stored.end() <= from.position => {}
-                    _ => held.push(stored),
-                }
+            let at = position_of(&record.key).filter(|_| record.sealed);
+            let bytes = record.bytes;
+            held.extend(at.map(|at| StoredWal { at, bytes }));
+            if held.len() == limit {
+                return Ok(held);
             }
         }
         if next.is_none() {
@@ -110,6 +129,34 @@ pub async fn stored_wal(store: &DriveStore, from: Option<WalPosition>) -> Result
         }
         cursor = next;
     }
+}
+
+/// Where each timeline that has a record within `range` ends on the drive. A timeline may have millions of records, so
+/// this searches for the last ones in growing steps.
+pub async fn timeline_ends(
+    store: &DriveStore,
+    range: RangeInclusive<WalPosition>,
+) -> Result<Vec<WalPosition>> {
+    let mut ends = Vec::new();
+    let (mut next, until) = range.into_inner();
+    while let Some(mut last) = stored_wal(store, next..=until, 1).await?.pop() {
+        next = last.at.advanced(u64::MAX);
+        let mut step = LONGEST_RECORD_BYTES;
+        while step >= LONGEST_RECORD_BYTES {
+            let later = stored_wal(store, last.at.advanced(step)..=next, 1).await?;
+            match later.first() {
+                Some(later) => (last, step) = (*later, step.saturating_mul(2)),
+                None => step /= 2,
+            }
+        }
+        // Records may overlap, so the one that begins last need not end last.
+        let tail = stored_wal(store, last.at.earliest_record()..=next, usize::MAX).await?;
+        ends.push(WalPosition {
+            position: tail.iter().map(StoredWal::end).fold(last.end(), u64::max),
+            ..last.at
+        });
+    }
+    Ok(ends)
 }
 
 /// Returns the last record of a timeline, and the position from which the records lead up to it without a gap.

@@ -6,9 +6,8 @@ use std::time::Duration;
 use anvil_store::DriveStore;
 use bytes::Bytes;
 use futures_util::future::join_all;
-use parking_lot::Mutex;
 
-use super::records::{StoredWal, WalPosition, key, stored_wal};
+use super::records::{StoredWal, WalPosition, key, rest_of, stored_wal, timeline_ends};
 use crate::drives::Drives;
 use crate::error::{Error, Result};
 use crate::id::hex;
@@ -20,56 +19,42 @@ const READ_BYTES: usize = 4 << 20;
 
 pub struct StoredLogs {
     drives: Arc<Drives>,
-    /// The records of all drives as of the last [`Self::list`], in order.
-    listed: Mutex<Arc<Vec<(StoredWal, DriveStore)>>>,
 }
 
 impl StoredLogs {
     pub(super) fn new(drives: Arc<Drives>) -> StoredLogs {
-        StoredLogs {
-            drives,
-            listed: Mutex::default(),
-        }
+        StoredLogs { drives }
     }
 
-    /// Returns where each timeline of each log ends, and remembers the records for [`Self::read`].
+    /// Returns where each timeline of each log ends, or with `from`, each timeline in the rest of that log.
     /// Fails if an open drive cannot be listed, because it may be the only one with the end.
-    /// With `from`, only the rest of that log is listed, in a time that does not grow with what is stored before it.
     pub async fn list(&self, from: Option<WalPosition>) -> Result<Vec<WalPosition>> {
-        let by_drive = records_by_drive(&self.drives, from).await;
+        let list = |store| async move { timeline_ends(&store, rest_of(from)).await };
+        let by_drive = list_drives(&self.drives, list).await;
         if by_drive.len() < self.drives.stores().len() {
             return Err(Error::internal("a drive does not list its part of the log"));
         }
-        let mut records = Vec::new();
-        for (store, held) in by_drive {
-            records.extend(held.into_iter().map(|record| (record, store.clone())));
-        }
-        records.sort_by_key(|(record, _)| record.at);
-        let timelines = records.chunk_by(|(a, _), (b, _)| a.at.is_beside(b.at));
-        let ends = timelines.map(|all| WalPosition {
-            position: all.iter().map(|(one, _)| one.end()).max().unwrap_or(0),
-            ..all[0].0.at
-        });
-        let ends = ends.collect();
-        *self.listed.lock() = Arc::new(records);
-        Ok(ends)
-    }
-
-    /// Frees the records that [`Self::list`] has remembered.
-    pub fn forget(&self) {
-        *self.listed.lock() = Arc::default();
+        let mut ends: Vec<_> = by_drive.into_iter().flat_map(|(_, ends)| ends).collect();
+        ends.sort();
+        let timelines = ends.chunk_by(|a, b| a.is_beside(*b));
+        Ok(timelines.filter_map(|all| all.last().copied()).collect())
     }
 
     /// Reads some megabytes from `from` on, and stops at the first gap. If a record cannot be read from one drive, another
     /// drive's copy is used.
     pub async fn read(&self, from: WalPosition) -> Vec<u8> {
-        let records = self.listed.lock().clone();
-        let earliest = from.earliest_record();
-        let first = records.partition_point(|(record, _)| record.at < earliest);
+        let (first, last) = (from.earliest_record(), from.advanced(READ_BYTES as u64));
+        let list = |store| async move { stored_wal(&store, first..=last, usize::MAX).await };
+        let by_drive = list_drives(&self.drives, list).await;
+        let mut records = Vec::new();
+        for (store, held) in &by_drive {
+            records.extend(held.iter().map(|record| (record, store)));
+        }
+        records.sort_by_key(|(record, _)| record.at);
         let mut bytes = Vec::new();
-        for (record, store) in &records[first..] {
+        for (record, store) in records {
             let end = from.position + bytes.len() as u64;
-            if !record.at.is_beside(from) || record.at.position > end || bytes.len() >= READ_BYTES {
+            if record.at.position > end || bytes.len() >= READ_BYTES {
                 break;
             }
             if !record.continues(end) {
@@ -86,7 +71,6 @@ impl StoredLogs {
     /// Removes all WAL except that at or behind one of the positions in `kept`, in the same log. A drive that fails keeps
     /// its WAL until the next call.
     pub async fn trim(&self, kept: &[WalPosition]) {
-        self.forget();
         let is_kept = |record: &StoredWal| {
             kept.iter().any(|from| {
                 from.log == record.at.log
@@ -112,13 +96,27 @@ impl StoredLogs {
     }
 }
 
-/// The WAL records of each open drive, in order. Drives that fail or hang are left out.
+/// The WAL records of each open drive, in order. With `from`, only those of the same log that end behind it, or are of
+/// a later timeline. Drives that fail or hang are left out.
 pub(super) async fn records_by_drive(
     drives: &Drives,
     from: Option<WalPosition>,
 ) -> Vec<(DriveStore, Vec<StoredWal>)> {
+    let list = |store| async move {
+        let mut held = stored_wal(&store, rest_of(from), usize::MAX).await?;
+        held.retain(|record| from.is_none_or(|from| record.at.advanced(record.bytes) > from));
+        Ok(held)
+    };
+    list_drives(drives, list).await
+}
+
+/// Runs `list` on each open drive. Drives that fail or hang are left out.
+async fn list_drives<T, Listing: Future<Output = Result<T>>>(
+    drives: &Drives,
+    list: impl Fn(DriveStore) -> Listing + Copy,
+) -> Vec<(DriveStore, T)> {
     let listing = drives.stores().into_iter().map(|store| async move {
-        match tokio::time::timeout(DRIVE_TIMEOUT, stored_wal(&store, from)).await {
+        match tokio::time::timeout(DRIVE_TIMEOUT, list(store.clone())).await {
             Ok(Ok(held)) => Some((store, held)),
             failure => {
                 let why = failure.map(|result| result.map(drop));

@@ -36,7 +36,7 @@ export async function replay(
   backup: StoredBackup,
   signal: AbortSignal,
 ): Promise<string> {
-  const { config, native, cluster } = node
+  const { config, native } = node
   const target = await flushedPosition(source.server)
   requireRoom(config.stateDir, backup.bytes + target - backup.start.position)
   // Postgres stops at the first record behind the target, so there must be one. A row lock is logged.
@@ -44,8 +44,7 @@ export async function replay(
   const end = await caughtUp(source.server, source.receiver)
   const server = new ScratchServer(config.stateDir)
   try {
-    await server.unpack(untilAborted(readStoredBackup(native, backup), signal))
-    await native.listWal()
+    await server.unpack(readStoredBackup(native, backup), signal)
     const stored = await writeLog(server, backup, (from) => {
       signal.throwIfAborted()
       return from.position < end ? native.readWal(from) : Promise.resolve(Buffer.alloc(0))
@@ -56,8 +55,6 @@ export async function replay(
   } catch (error) {
     return failureOf(error)
   } finally {
-    // A restore or a failover that has stopped this node's receiver reads from the same list.
-    if (cluster.lockedBy === null && source.receiver.log !== null) native.forgetListedWal()
     await server.remove()
   }
 }
@@ -97,11 +94,4 @@ function failureOf(error: unknown): string {
   if (error instanceof AdminError) return FATAL.exec(message)?.[1] ?? message.split('\n')[0]!
   if (nativeErrorKind(error) !== null || String(code).startsWith('Z')) return `the backup cannot be read: ${message}`
   throw error
-}
-
-async function* untilAborted(chunks: AsyncIterable<Buffer>, signal: AbortSignal): AsyncGenerator<Buffer, void> {
-  for await (const chunk of chunks) {
-    signal.throwIfAborted()
-    yield chunk
-  }
 }

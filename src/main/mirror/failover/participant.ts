@@ -4,7 +4,6 @@ import type { DriveId } from '../../../shared/ids.ts'
 import type { LogPlace } from '../../../shared/native/wal.ts'
 import { callKind } from '../../cluster/calls.ts'
 import type { Place } from '../../config/metadata-place.ts'
-import { WAL_SEGMENT_BYTES } from '../backups/backup-list.ts'
 import type { MirrorParts } from '../host.ts'
 import { TIMELINE_MARK } from '../restore/participant.ts'
 import type { Heartbeats } from './heartbeats.ts'
@@ -60,9 +59,7 @@ export function takePartInFailovers(parts: MirrorParts, heartbeats: Heartbeats, 
     if (cluster.fence?.term !== term) logger.warn({ by: from, term }, 'a failover of the database has begun')
     cluster.update({ fence })
     await logs.regional.receiver.stop()
-    // Only the end is listed, unless this node is far behind: the whole log may have millions of records.
-    let ends = await native.listWal({ ...has, position: Math.max(0, has.position - WAL_SEGMENT_BYTES) })
-    if (!ends.some(({ timeline }) => timeline === has.timeline)) ends = await native.listWal({ ...has, position: 0 })
+    const ends = await native.listWal({ ...has, position: 0 })
     const stamps = Object.fromEntries(drives.readable().map((id) => [id, native.driveMark(id, 'stamp-0')]))
     return { ends, stamps, grantedAgoMs: heartbeats.grantedAgoMs }
   })

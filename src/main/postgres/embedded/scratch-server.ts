@@ -87,9 +87,9 @@ export class ScratchServer {
   }
 
   /** Fills the folder with a base backup. @throws the stream's error, or AdminError for another major version */
-  async unpack(tar: AsyncIterable<Buffer>): Promise<void> {
+  async unpack(tar: AsyncIterable<Buffer>, signal?: AbortSignal): Promise<void> {
     mkdirSync(this.folder, { mode: 0o700 })
-    await untar(tar, this.folder)
+    await untar(tar, this.folder, signal)
     mkdirSync(join(this.folder, 'pg_wal'), { recursive: true })
     requireMajorVersion(this.folder, this.#install.version)
   }
@@ -182,7 +182,7 @@ export class ScratchServer {
   }
 }
 
-async function untar(tar: AsyncIterable<Buffer>, folder: string): Promise<void> {
+async function untar(tar: AsyncIterable<Buffer>, folder: string, signal?: AbortSignal): Promise<void> {
   const child = spawn('tar', ['-x', '-f', '-', '-C', folder, '--no-same-owner'], { stdio: ['pipe', 'ignore', 'pipe'] })
   let said = ''
   child.stderr.on('data', (chunk: Buffer) => (said += chunk.toString()))
@@ -192,6 +192,7 @@ async function untar(tar: AsyncIterable<Buffer>, folder: string): Promise<void> 
   child.stdin.on('error', () => {})
   try {
     for await (const chunk of tar) {
+      signal?.throwIfAborted()
       if ((child.exitCode ?? 0) !== 0) break
       await new Promise((written) => child.stdin.write(chunk, written))
     }
