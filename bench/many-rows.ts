@@ -1,4 +1,4 @@
-/** Fills the embedded Postgres of a node with the rows of many objects, faster than requests can. */
+/** Fills the regional database of a node with the rows of many objects, faster than requests can. */
 import { bytes } from '../test/support/bytes.ts'
 import type { NodeProcess } from '../test/support/node-process.ts'
 import { signedRequest } from '../test/support/raw-http.ts'
@@ -22,11 +22,15 @@ export async function put(node: NodeProcess, key: string, size: number): Promise
  * Rows like those of two real objects, one in ten with its body in the row. They name no placement group that is there,
  * so nothing looks for their shards.
  */
-export async function fill(node: NodeProcess, objects: number): Promise<void> {
+export async function fill(
+  node: NodeProcess,
+  objects: number,
+  database: Pick<NodeProcess, 'sql'> = node,
+): Promise<void> {
   await put(node, 'inline', KIB)
   await put(node, 'blob', 100 * KIB)
   for (let from = 0; from < objects; from += BATCH) {
-    await node.sql(
+    await database.sql(
       `WITH made AS MATERIALIZED (
          SELECT n, uuidv7() AS id, CASE WHEN n % 10 = 0 THEN 'inline' ELSE 'blob' END AS kind FROM generate_series($1::int8, $2::int8) AS n
        ), written AS (
@@ -41,5 +45,5 @@ export async function fill(node: NodeProcess, objects: number): Promise<void> {
       [from, Math.min(from + BATCH, objects) - 1],
     )
   }
-  await node.sql('VACUUM ANALYZE')
+  await database.sql('VACUUM ANALYZE')
 }

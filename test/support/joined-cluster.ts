@@ -106,6 +106,14 @@ export class JoinedCluster {
     return this.running.find((one) => one.postmasterPid() !== null)!
   }
 
+  /** Waits until this many nodes keep a standby. Resolves with them. */
+  async standbys(count: number): Promise<NodeProcess[]> {
+    await this.untilStandbys(count)
+    const statuses = await Promise.all(this.running.map(clusterStatus))
+    const roleOf = (at: number) => statuses[0]!.nodes.find(({ id }) => id === statuses[at]!.nodeId)!.databaseRole
+    return this.running.filter((_, at) => roleOf(at) === 'standby')
+  }
+
   /** Waits until the status says that a failover is possible. Resolves with the node that runs the database. */
   async untilMayFailOver(node = this.running[0]!): Promise<NodeProcess> {
     let lines: string[] = []

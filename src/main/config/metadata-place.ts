@@ -12,11 +12,13 @@ export interface DatabaseUrls {
   regional: string
 }
 
-/** A failover has begun `timeline` at this position of the timeline `parent`. */
+/** A promotion has begun `timeline` at this position of the timeline `parent`. */
 export interface Fork {
   timeline: number
   parent: number
   position: number
+  /** Set if a restore has then made the embedded Postgres of the operator's server: where and when that has ended. */
+  converted?: { position: number; atMs: number }
 }
 
 /** Of two places, the one with the higher epoch counts, then the one with the higher term, and then turn. */

@@ -33,6 +33,7 @@ import { setsOf } from './log/roster.ts'
 import { readRoster } from './log/roster-table.ts'
 import { loginOf } from './log/server-facts.ts'
 import type { ServerWatch } from './log/server-watch.ts'
+import { isHeldSinceConversion } from './log/timelines.ts'
 import type { DatabasePlace } from './place/database-place.ts'
 import type { StandbyReport, Standbys } from './standby/standbys.ts'
 import { clusterVerdicts, replayedMs, withReplay, type DatabaseVerdict, type Verdicts } from './verdicts.ts'
@@ -80,7 +81,8 @@ export interface MirrorStatus {
   exports: { periodMs: 0; stored: { id: string; exportedMs: number; storedMs: number; bytes: number }[] } | null
 }
 
-export type Primary = StandbyReport & { host: NodeId }
+/** `host` is null for the operator's server. */
+export type Primary = StandbyReport & { host: NodeId | null }
 
 /** Stores a backup now, if the node is the one that makes them. */
 const STORE = callKind<null, { exportedMs: number; bytes: number } | null>('mirror/store', 24 * 3_600_000)
@@ -212,10 +214,11 @@ export class MetadataMirror {
     await Promise.all([isStale ? logs.look() : null, standbys.refresh()])
   }
 
-  /** The node that runs the embedded Postgres, and its standbys. null with the operator's servers, or with one node. */
+  /** Where the regional database runs, and its standbys. null if it can have none. */
   primary(): Primary | null {
     const { node, place, standbys } = this.#options
-    return place.host === null || node.cluster.nodeIds.length === 0 ? null : { host: place.host, ...standbys.report }
+    const mayHaveStandbys = place.host === null ? this.#isOn() : node.cluster.nodeIds.length > 0
+    return mayHaveStandbys ? { host: place.host, ...standbys.report } : null
   }
 
   /** What protects each database, as of the last look. */
@@ -339,7 +342,7 @@ export class MetadataMirror {
       }
       await caughtUp(place.servers.regional, logs.regional.receiver)
       await this.#lone.check()
-      await this.backups.ensure()
+      if (!isHeldSinceConversion(place.current, logs.regional.receiver.status())) await this.backups.ensure()
     } catch (error) {
       // Log the error, but continue without a working mirror. The cause may be full drives, and the node must start
       // even then, so that users can delete objects to free space.

@@ -211,6 +211,13 @@ function standbyLines(primary: Primary | null): string[] {
   const { host, ready, problems, failoverObstacle } = primary
   if (primary.isFailoverDue === true) return [`node ${host} does not answer, so a standby should take over now`]
   const takers = ready.toSorted().map((nodeId) => `node ${nodeId}`)
+  if (host === null)
+    return [
+      ready.length === 0
+        ? 'none is ready: a restore takes longer, the larger the database is'
+        : `if the database is lost, run \`anvil admin metadata restore\` on ${takers.join(' or ')}, where a standby is ready`,
+      ...problems,
+    ]
   return [
     ready.length === 0
       ? `none is ready: S3 is down while node ${host} is stopped`

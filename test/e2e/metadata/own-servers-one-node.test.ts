@@ -67,6 +67,8 @@ test('two copies of one server are mirrored apart, through a new certificate, an
     REGIONAL_DATABASE_URL: regional.url.replace(/\?.*/, `?sslmode=verify-ca&sslrootcert=${authority.file}`),
   })
   await untilShown(node, MIRRORED)
+  // The standby cannot become the embedded Postgres then, so the restore copies its rows.
+  await sql(regional, 'CREATE PUBLICATION theirs')
   await node.admin('tenant', 'create', '--name', 'in-the-global-log')
 
   const SENDER = `FROM pg_stat_replication WHERE state = 'streaming'`
@@ -81,10 +83,50 @@ test('two copies of one server are mirrored apart, through a new certificate, an
   await untilShown(node, MIRRORED)
   await cluster.write(node)
 
+  await cluster.untilStandbys(1)
   await Promise.all([global.kill9(), regional.kill9()])
   assert.match(await node.admin('metadata', 'restore'), /runs on the embedded Postgres of this host/)
   assert.match(await node.admin('tenant', 'list'), /in-the-global-log/)
   await cluster.verify(node)
+  await cluster.write(node)
+  assert.deepEqual(await node.sql('SELECT FROM pg_publication'), [])
+})
+
+test('a standby outlives restarts, and becomes the embedded Postgres despite other names and locales', async (t) => {
+  const server = await startComposePostgres('postgres', { access: 'hostssl all,replication store all scram-sha-256\n' })
+  t.after(() => server.stop())
+  for (const name of ['Shared', 'Objects']) {
+    await sql(server, `CREATE DATABASE "${name}" OWNER anvil TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de'`)
+    await runSqlFiles({ ...server.config, database: name }, ['mirror.sql'], '')
+  }
+  await sql(server, `ALTER ROLE anvil RENAME TO store; ALTER ROLE store SET lock_timeout = '1h'`)
+  await withClient({ ...server.config, database: 'Objects' }, (client) =>
+    client.query(`CREATE TABLE words (word text PRIMARY KEY); INSERT INTO words VALUES ('a'), ('B'), ('c'), ('D')`),
+  )
+  const urlOf = (name: string) => server.url.replace('//anvil:', '//store:').replace('/postgres?', `/${name}?`)
+  const { cluster, node } = await started(t, {
+    GLOBAL_DATABASE_URL: urlOf('Shared'),
+    REGIONAL_DATABASE_URL: urlOf('Objects'),
+  })
+  await untilShown(node, MIRRORED)
+  await cluster.untilStandbys(1)
+  await server.restart(['-c', 'max_connections=333'])
+  await until('the standby has restarted with the new limit', () => /"isCopied":false/.test(node.log()), {
+    timeoutMs: 120_000,
+    detail: () => node.logTail(),
+  })
+  await untilShown(node, MIRRORED)
+  await cluster.write(node)
+  await node.stop()
+  await server.kill9()
+  assert.match(await node.admin('metadata', 'restore'), /restored the metadata of 8 objects/)
+
+  await node.start()
+  await cluster.verify(node)
+  await node.sql('ALTER DATABASE anvil_regional SET enable_sort = off')
+  const words = await node.sql<{ word: string }>('SELECT word FROM words ORDER BY word')
+  assert.equal(words.map(({ word }) => word).join(''), 'BDac', 'the index has the order of the new locale')
+  assert.deepEqual(await node.sql('SHOW lock_timeout'), [{ lock_timeout: '0' }])
   await cluster.write(node)
 })
 

@@ -1,9 +1,10 @@
 /** The operator's own servers: their mirror, their restore, and the move to other servers. */
 // @set safety
 import assert from 'node:assert/strict'
-import { readdirSync } from 'node:fs'
+import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { readPlace } from '../../../src/main/config/metadata-place.ts'
 import { clientConfigOfUrl, withClient } from '../../../src/main/postgres/connection.ts'
 import { migrate, MIGRATIONS } from '../../../src/main/postgres/migrate.ts'
 import { blockWith } from '../../support/console/pages.ts'
@@ -20,6 +21,8 @@ const SECRETS = {
   ANVIL_SECRET_ENCRYPTION_KEY: 'ab'.repeat(32),
   ANVIL_CLUSTER_SECRET: 'test-cluster-secret-0000',
 }
+
+const SYSTEM_ID = 'SELECT system_identifier::text AS id FROM pg_control_system()'
 
 async function startServers(t: TestContext, files?: string[]) {
   const [global, regional] = await Promise.all(
@@ -38,8 +41,10 @@ test('servers are mirrored once that is allowed, and are restored into an embedd
   const cluster = await JoinedCluster.started({}, { ...SECRETS, ...urls })
   t.after(() => cluster.dispose())
   await cluster.grow(2)
-  const [a, b, c] = cluster.nodes as [NodeProcess, NodeProcess, NodeProcess]
-  assert.match((await a.anvil('cluster', 'status')).stdout, /both: no mirror and no synchronous standby/)
+  assert.match(
+    (await cluster.nodes[0]!.anvil('cluster', 'status')).stdout,
+    /both: no mirror and no synchronous standby/,
+  )
   assert.deepEqual(await shown(regional, 'SELECT slot_name FROM pg_replication_slots'), [])
 
   for (const server of [global, regional]) await runSqlFiles(server.config, ['mirror.sql'], '')
@@ -50,6 +55,10 @@ test('servers are mirrored once that is allowed, and are restored into an embedd
       /^ANY [23] \(anvil_\w+, anvil_\w+, anvil_\w+\)$/,
     )
 
+  const [b, c] = (await cluster.standbys(2)) as [NodeProcess, NodeProcess]
+  const a = cluster.nodes.find((node) => node !== b && node !== c)!
+  assert.match((await a.anvil('cluster', 'status')).stdout, /restore` on node .* or node .*, where a standby is ready/)
+  const [id] = await shown(regional, SYSTEM_ID)
   await a.admin('tenant', 'create', '--name', 'in-the-global-log')
   const load = cluster.load(() => [b, c])
   await until('writes are acknowledged', () => load.requests.length > 10)
@@ -61,9 +70,21 @@ test('servers are mirrored once that is allowed, and are restored into an embedd
   )
   await stopped
   await c.untilReady()
+  await a.untilReady()
+  await b.admin('background', '--run')
+  assert.doesNotMatch(await b.admin('background'), /removal confirm/)
+  // At this moment, only the backup of the lost regional server exists. The log after it has the global rows.
+  const moment = new Date(readPlace(b.stateDir)!.place.forks![0]!.converted!.atMs).toISOString()
+  await b.stop()
+  rmSync(join(b.stateDir, 'postgres'), { recursive: true })
+  assert.match(await b.admin('metadata', 'restore', '--to', moment), /restored the metadata of/)
+  await b.start()
+  await Promise.all([a.untilReady(), c.untilReady()])
+  await b.admin('removal', 'confirm')
   assert.match(await c.admin('tenant', 'list'), /in-the-global-log/)
   await cluster.write(c)
   await cluster.verify(b)
+  assert.deepEqual(await b.sql(SYSTEM_ID), [{ id }], 'the standby has become the database')
 
   const next = await startServers(t, ['role.sql'])
   Object.assign(c.env, { NEW_GLOBAL_DATABASE_URL: next.global.url, NEW_REGIONAL_DATABASE_URL: next.regional.url })
@@ -127,7 +148,7 @@ test('a receiver that dies is replaced, an import goes through, and a restore wr
   )
   await dead.start()
 
-  const b = cluster.nodes[1]!
+  const b = cluster.nodes[ids.indexOf((await members())[0]!)]!
   await b.admin('metadata', 'export', '--to', 'all.export')
   for (const server of [global, regional])
     for (const sql of ['DROP SCHEMA public CASCADE', 'CREATE SCHEMA public AUTHORIZATION anvil'])
@@ -136,6 +157,7 @@ test('a receiver that dies is replaced, an import goes through, and a restore wr
   await Promise.all(cluster.nodes.map((node) => node.untilReady()))
   await cluster.untilProtected(1)
   await cluster.write(b)
+  await until('this node keeps a standby', async () => (await cluster.standbys(2)).includes(b))
   const loggedBefore = b.log().length
   await Promise.all([global.kill9(), regional.kill9()])
   const folder = join(b.dir, 'restored')

@@ -38,6 +38,7 @@ const withMirror = (runtime: Runtime): Scenario[] => [
   reboots(runtime),
   failovers(runtime, 3),
   failovers(runtime, 5),
+  flapping(runtime),
   ...(['token', 'tutorial'] as const).flatMap((setUp) => [
     lostHost(runtime, setUp, 'destroyed'),
     lostHost(runtime, setUp, 'cut off'),
@@ -57,7 +58,6 @@ const scenarios: Record<Kind, Scenario[]> = {
     operatorsDay(asProcesses),
     upgrade(asProcesses),
     ...withMirror(asProcesses),
-    flapping(asProcesses),
     lateLink(asProcesses),
     smallPackets(asProcesses),
     newAddress(asProcesses),

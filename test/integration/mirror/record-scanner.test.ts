@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { WAL_SEGMENT_BYTES } from '../../../src/main/mirror/backups/backup-list.ts'
-import { RecordScanner } from '../../../src/main/mirror/failover/record-scanner.ts'
+import { RecordScanner } from '../../../src/main/mirror/standby/record-scanner.ts'
 import { withClient } from '../../../src/main/postgres/connection.ts'
 import { startPostgres } from '../../support/postgres.ts'
 

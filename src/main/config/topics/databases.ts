@@ -91,6 +91,7 @@ export function databaseSettings(setting: ReadSetting, gatewayThreads: number) {
       shared: true,
       meaning:
         'How many other hosts keep a standby of the embedded Postgres, to take it over when its host stops or is lost. ' +
+        'With mirrored servers of your own, so many hosts keep a standby for a fast restore. ' +
         'With 0, this host keeps no standby, and if it runs the database, there is neither a handover at its stop nor a failover.',
       shown: '2',
       read: (text) => form.integer(text, 0, 2),

@@ -31,6 +31,7 @@ export type ExportWork<T> = (
  * no data is kept for the export: `withHeldExport` does that.
  * @param anvil the version of Anvil, for the head of the export
  * @param held for the head of an export that has a hold
+ * @param sides the databases whose rows are exported
  * @throws TransferError if the databases hold no deployment; also any error of a connection
  */
 export async function withExport<T>(
@@ -38,6 +39,7 @@ export async function withExport<T>(
   anvil: string,
   work: ExportWork<T>,
   held?: Pick<ExportHead, 'id' | 'keptUntilMs'>,
+  sides: readonly Side[] = SIDES,
 ): Promise<T> {
   return withConnections(databases, async (clients) => {
     const { regional, global } = clients
@@ -55,14 +57,19 @@ export async function withExport<T>(
       sequences: { regional: await lastValues(regional, 'regional'), global: await lastValues(global, 'global') },
     }
     const progress = { rows: 0, expected: (await estimatedRows(regional)) + (await estimatedRows(global)) }
-    return work(facts, stream(clients, facts, progress), progress)
+    return work(facts, stream(clients, facts, progress, sides), progress)
   })
 }
 
-async function* stream(clients: Clients, facts: ExportFacts, progress: ExportProgress): AsyncGenerator<Buffer, void> {
+async function* stream(
+  clients: Clients,
+  facts: ExportFacts,
+  progress: ExportProgress,
+  sides: readonly Side[],
+): AsyncGenerator<Buffer, void> {
   const writer = new ExportWriter()
   yield writer.head(facts)
-  for (const side of SIDES) {
+  for (const side of sides) {
     const client = clients[side]
     for (const table of await tableColumns(client, side)) {
       yield writer.table({ database: side, ...table })

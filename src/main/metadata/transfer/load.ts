@@ -47,21 +47,23 @@ const hoursSinceEpoch = (): number => Math.floor((Date.now() - TIMELINE_EPOCH_MS
 const secondsSinceEpoch = (): number => Math.floor((Date.now() - TIMELINE_EPOCH_MS) / 1000)
 
 /**
- * Loads the export `source` into the databases. If `check` throws, nothing is committed.
+ * Loads the export `source` into the databases. If `check` throws, nothing is committed. With `isGlobalOnly`, the export
+ * has only the global rows, for a global database that the caller has just created.
  * @throws TransferError if the export is damaged or has an unsupported version, or if a database is not empty
  */
 export async function loadMetadata(
   databases: Databases,
   source: AsyncIterable<Buffer>,
-  { check }: { check: LoadCheck },
+  { check, isGlobalOnly = false }: { check: LoadCheck; isGlobalOnly?: boolean },
 ): Promise<Loaded> {
   const reader = new ExportReader(source)
   const head = await reader.head()
-  for (const side of SIDES) await prepareSchema(databases[side], side, head)
+  const sides = isGlobalOnly ? (['global'] as const) : SIDES
+  for (const side of sides) await prepareSchema(databases[side], side, head)
   const rows = await withConnections(databases, async (clients) => {
     for (const side of SIDES) await clients[side].query('BEGIN')
-    const regionalDone = await requireEmpty(clients, databases, head)
-    const read = await fill(clients, reader, regionalDone)
+    const regionalDone = isGlobalOnly || (await requireEmpty(clients, databases, head))
+    const read = await fill(clients, reader, regionalDone, sides)
     if (!regionalDone) await adjustRegional(clients.regional, head)
     await adjustGlobal(clients.global, head)
     await check(head, clients.global)
@@ -69,7 +71,7 @@ export async function loadMetadata(
     await clients.global.query('COMMIT')
     return read
   })
-  for (const side of SIDES) await migrate(databases[side], MIGRATIONS[side])
+  for (const side of sides) await migrate(databases[side], MIGRATIONS[side])
   if (!hasGlobalEpoch(head)) await withClient(databases.global, (client) => raiseGlobalEpoch(client, head))
   return { head, rows }
 }
@@ -145,7 +147,12 @@ async function requireEmpty(clients: Clients, databases: Databases, head: Export
 }
 
 /** Copies all tables. Returns the number of rows read, including those that are already in the database. */
-async function fill(clients: Clients, reader: ExportReader, regionalDone: boolean): Promise<number> {
+async function fill(
+  clients: Clients,
+  reader: ExportReader,
+  regionalDone: boolean,
+  sides: readonly Side[],
+): Promise<number> {
   const known = {
     regional: await knownTables(clients.regional, 'regional'),
     global: await knownTables(clients.global, 'global'),
@@ -163,7 +170,7 @@ async function fill(clients: Clients, reader: ExportReader, regionalDone: boolea
         ? await countRows(reader)
         : await copyRows(clients[next.database], next, reader)
   }
-  const absent = SIDES.flatMap((side) => [...known[side].keys()]).find((table) => !seen.has(table))
+  const absent = sides.flatMap((side) => [...known[side].keys()]).find((table) => !seen.has(table))
   if (absent !== undefined) throw new DamagedExport(`the export is damaged: it lacks the table ${absent}`)
   return rows
 }

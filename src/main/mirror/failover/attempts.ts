@@ -1,14 +1,16 @@
 /** The two ways in which a node gets a new term. docs/internals/metadata-copies.md has the steps. */
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { MirrorParts } from '../host.ts'
+import { applyRest } from '../log/host-logs.ts'
 import { withSetting } from '../log/quorum.ts'
 import { setsOf } from '../log/roster.ts'
 import { readRoster } from '../log/roster-table.ts'
 import { isEndOfLog } from '../log/timelines.ts'
-import { incomingFolder } from '../place/incoming.ts'
+import { stageDatabase, stopAsPrimary } from '../place/incoming.ts'
+import { switchOver } from '../place/switchover.ts'
 import type { OwnStandby } from '../standby/own-standby.ts'
 import { Deferred, type Candidate } from './candidate.ts'
-import { fill, promote, prove } from './promotion.ts'
+import { promote, prove } from './promotion.ts'
 import { firstSetting, isOnTimelineOf, isSuspected, stopsAll, stopsRivals } from './rules.ts'
 
 /** Makes this node's standby the database, if the primary is silent for most of the roster. @throws Deferred, Error */
@@ -33,22 +35,27 @@ export async function takeOver(
       throw new Deferred("this node's standby has not followed the last failover")
     const has = { log: lastSeen.log_id, timeline: server.timeline, position: await server.replayed() }
     await candidate.fence(has)
-    // Without the tunnel, the standby stops waiting for its stream, and reads what `fill` writes.
-    await place.whileStopped(async () => {
-      await fill(parts, candidate, server, has, signal)
-      const roster = await prove(candidate, server)
-      candidate.requireCurrent()
-      signal.throwIfAborted()
-      try {
-        const next = candidate.nextPlace(await promote(parts, candidate, server, roster))
-        const settings = withSetting(standby.primarySettings, firstSetting(roster, node.nodeId))
-        await server.becomeDatabase(incomingFolder(node.config.stateDir, next), settings)
-        await candidate.untilLeaseIsOver()
-        candidate.publish(next)
-      } finally {
-        await discard()
-      }
-    })
+    // Without the tunnel, the standby stops waiting for its stream, and reads what `applyRest` writes.
+    await place.whileStopped(() =>
+      switchOver(parts, candidate, {
+        async catchUp() {
+          await applyRest(node, server, { log: has.log, ends: candidate.ends, place: candidate.before }, signal)
+          return prove(candidate, server)
+        },
+        async promote(roster) {
+          signal.throwIfAborted()
+          try {
+            const next = candidate.nextPlace(await promote(parts, candidate, server, roster))
+            const settings = withSetting(standby.primarySettings, firstSetting(roster, node.nodeId))
+            await stopAsPrimary(server.postgres, () => settings)
+            stageDatabase(node.config.stateDir, server.postgres, next)
+            return { next }
+          } finally {
+            await discard()
+          }
+        },
+      }),
+    )
   })
 }
 
@@ -56,7 +63,7 @@ export async function takeOver(
  * Lets this node go on with its own database, after a failover has fenced some nodes and has then ended without a result.
  * Only a later term overrules those fences. @throws Deferred, Error
  */
-export async function stayPrimary({ logs }: MirrorParts, candidate: Candidate): Promise<void> {
+export async function stayPrimary({ logs, place, news }: MirrorParts, candidate: Candidate): Promise<void> {
   const { regional } = logs
   await candidate.ask([setsOf(regional.state!.roster)])
   if (!stopsRivals(candidate.views.keys(), setsOf(regional.state!.roster)))
@@ -72,5 +79,7 @@ export async function stayPrimary({ logs }: MirrorParts, candidate: Candidate): 
     !isEndOfLog({ timeline, position: state!.flushed }, candidate.nextPlace(null), [...candidate.ends.values()].flat())
   )
     throw new AdminError('its database is older than the mirror')
-  candidate.publish(candidate.nextPlace(null))
+  candidate.requireCurrent()
+  place.keep(candidate.nextPlace(null))
+  void news.exchange()
 }

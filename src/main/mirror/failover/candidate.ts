@@ -1,11 +1,11 @@
 /** The first steps of a node that wants the database: it asks the others, gets a term, and fences them. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import type { LogPlace } from '../../../shared/native/wal.ts'
 import type { Fence } from '../../cluster/known-cluster.ts'
 import { isLater, termOf, type Fork, type Place } from '../../config/metadata-place.ts'
 import type { MirrorParts } from '../host.ts'
+import type { PrimaryFence } from '../place/switchover.ts'
 import type { OwnVoter } from './own-voter.ts'
 import { FENCE, VIEW, type FencedHost, type NodeView } from './participant.ts'
 import { nextClaim, placeOfTerm, primaryLeaseLeftMs, stopsAll, type Claim } from './rules.ts'
@@ -18,7 +18,7 @@ export class Overtaken extends Deferred {}
 /** When enough nodes have answered, the others get this much longer. */
 const STRAGGLERS_MS = 100
 
-export class Candidate {
+export class Candidate implements PrimaryFence {
   /** The place that this attempt replaces. */
   readonly before: Place
   /** The nodes that have answered `ask`. */
@@ -84,8 +84,8 @@ export class Candidate {
     this.#leaseEndMs = performance.now() + leftMs
   }
 
-  untilLeaseIsOver(): Promise<void> {
-    return sleep(Math.max(0, this.#leaseEndMs - performance.now()))
+  leaseLeftMs(): number {
+    return Math.max(0, this.#leaseEndMs - performance.now())
   }
 
   /** @throws AdminError if a restore or another candidate has overruled this one */
@@ -105,13 +105,6 @@ export class Candidate {
   /** @param fork null if this node goes on with its own database */
   nextPlace(fork: Fork | null): Place {
     return placeOfTerm(this.before, this.#fence!, fork)
-  }
-
-  /** Stores the new place, and tells the others. From here on, the failover counts. @throws AdminError */
-  publish(next: Place): void {
-    this.requireCurrent()
-    this.#parts.place.keep(next)
-    void this.#parts.news.exchange()
   }
 
   async #claim(timeline: number): Promise<number> {

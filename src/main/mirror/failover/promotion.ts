@@ -1,19 +1,15 @@
 /** Makes this node's standby the primary, after its candidate has fenced the others. Nothing is changed without a proof. */
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { DriveId, NodeId } from '../../../shared/ids.ts'
-import type { LogPlace } from '../../../shared/native/wal.ts'
 import type { Fork } from '../../config/metadata-place.ts'
 import { SYSTEM_ID, TIMELINE } from '../../metadata/region/identity.ts'
 import type { MirrorParts } from '../host.ts'
-import { readFromHosts } from '../log/host-logs.ts'
 import { receiverName } from '../log/quorum.ts'
 import { setsOf, type Roster } from '../log/roster.ts'
 import { readRoster } from '../log/roster-table.ts'
-import { isEndOfLog } from '../log/timelines.ts'
 import { evidenceOf, isWitnessed } from '../restore/wholeness.ts'
 import type { StandbyServer } from '../standby/standby-server.ts'
 import type { Candidate } from './candidate.ts'
-import { RecordScanner } from './record-scanner.ts'
 
 interface KnownDrive {
   driveId: DriveId
@@ -32,32 +28,6 @@ const VERDICT = `UPDATE database_verdict SET system_id = ${SYSTEM_ID}, timeline 
     covers_from = CASE WHEN (system_id, database_verdict.timeline) = (${SYSTEM_ID}, before) THEN covers_from ELSE before END
   FROM (SELECT $1::int4 + timeline_base AS before FROM regional_marker) AS old WHERE doubt = ''`
 const PROOF = "the standby has the log of more than half of the mirror's hosts"
-
-/**
- * Gives the standby the rest of the fenced hosts' log, and waits until it has applied that. The standby can still follow
- * the old primary afterwards. @throws AdminError
- */
-export async function fill(
-  { node }: MirrorParts,
-  { ends, before }: Candidate,
-  server: StandbyServer,
-  has: LogPlace,
-  signal: AbortSignal,
-): Promise<void> {
-  const records = new RecordScanner(has.position)
-  let { position } = has
-  for (;;) {
-    signal.throwIfAborted()
-    const bytes = await readFromHosts(node, ends, { ...has, position })
-    if (bytes.length === 0) break
-    server.writeLog(position, bytes)
-    records.add(bytes)
-    position += bytes.length
-  }
-  if (!isEndOfLog({ ...has, position }, before, [...ends.values()].flat()))
-    throw new AdminError('the hosts that answer lack a part of the log that the standby needs')
-  await server.replayWritten(records.end, signal)
-}
 
 /** Returns the roster at the end of the log. @throws AdminError unless the standby has every acknowledged commit */
 export async function prove({ fenced, before }: Candidate, server: StandbyServer): Promise<Roster> {

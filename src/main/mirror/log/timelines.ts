@@ -1,17 +1,24 @@
 /** Follows a log across the timelines that failovers have begun. Pure. */
-import type { WalPlace } from '../../../shared/native/wal.ts'
+import type { WalPlace, WalStatus } from '../../../shared/native/wal.ts'
 import { termOf, type Fork, type Place } from '../../config/metadata-place.ts'
 
 /**
  * Returns the forks that lead from `timeline` to the end of the log. A fork is left out if no drive has anything behind
  * it: its primary has then committed nothing.
  * @param ends where the timelines of the log end on the drives
+ * @param untilMs the moment to restore. The path ends before a later conversion
  */
-export function forksFrom(timeline: number, { forks = [] }: Place, ends: readonly WalPlace[]): Fork[] {
+export function forksFrom(
+  timeline: number,
+  { forks = [] }: Place,
+  ends: readonly WalPlace[],
+  untilMs = Infinity,
+): Fork[] {
   const path: Fork[] = []
-  for (const fork of forks) if (fork.parent === (path.at(-1)?.timeline ?? timeline)) path.push(fork)
+  for (const fork of forks)
+    if (fork.parent === (path.at(-1)?.timeline ?? timeline) && (fork.converted?.atMs ?? 0) <= untilMs) path.push(fork)
   const isUsed = (fork: Fork): boolean =>
-    ends.some((end) => end.timeline === fork.timeline && end.position > fork.position)
+    ends.some((end) => end.timeline === fork.timeline && end.position > (fork.converted ?? fork).position)
   return path.slice(0, path.findLastIndex(isUsed) + 1)
 }
 
@@ -38,6 +45,15 @@ export function isEndOfLog(reached: WalPlace, place: Place, ends: readonly WalPl
     // A later term has overruled the failover of this timeline, before its first commit.
     return place.host !== null && timeline < termOf(place) && reached.timeline >= (forks[0]?.parent ?? 0)
   })
+}
+
+/**
+ * Whether a receiver's drives have the whole log since a restore has converted the operator's server. The backup of that
+ * server can then restore every commit, so the node need not wait for a new one.
+ */
+export function isHeldSinceConversion({ forks = [] }: Place, status: WalStatus | null): boolean {
+  const fork = forks.find(({ timeline, converted }) => converted !== undefined && timeline === status?.timeline)
+  return fork !== undefined && status!.copies.length > 0 && status!.copies.every(({ since }) => since <= fork.position)
 }
 
 /** The content of Postgres' history file for the last timeline of `path`. */

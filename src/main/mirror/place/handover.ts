@@ -25,8 +25,9 @@ import { flushedPosition } from '../log/roster-table.ts'
 import { dropSlots } from '../log/standby-setting.ts'
 import type { OwnStandby } from '../standby/own-standby.ts'
 import { keepAsStandby, type Limits } from '../standby/standby-folder.ts'
-import { LIMITS } from '../standby/standby-server.ts'
+import { LIMITS } from '../standby/streaming-standby.ts'
 import type { Standbys } from '../standby/standbys.ts'
+import { switchOver, type PrimaryFence } from './switchover.ts'
 import { CANCEL, DAY_MS, FINISH, FLUSH, PREPARE } from './takeover.ts'
 
 /** Why the database is handed over, and how long each step may take from now on. */
@@ -136,27 +137,37 @@ export class Handover {
   }
 
   async #switch(target: NodeId, { cause, leftMs }: Occasion, limits: Limits): Promise<number> {
-    const { node, place, news } = this.#parts
+    const { node, place } = this.#parts
     const { stateDir } = node.config
     const { data } = postgresLayout(stateDir)
     const before = place.current
     const next: Place = { ...before, turn: before.turn + 1, host: target }
+    const shutdown: PrimaryFence = {
+      requireCurrent() {
+        if (node.cluster.lockedBy !== null || place.current !== before)
+          throw new AdminError('a restore or a failover has begun meanwhile')
+      },
+      leaseLeftMs: () => 0,
+    }
     const beganMs = performance.now()
     await place.whileStopped(async () => {
-      const end = shutdownPosition(data)
-      if (end === null) throw new AdminError('Postgres did not shut down cleanly, so the database stays where it is')
-      const settings = readFileSync(join(data, 'postgresql.auto.conf'), 'utf8').replace(
-        /^synchronous_standby_names = .*$/m,
-        (line) => withNewHost(line, node.nodeId, target),
-      )
-      await node.calls.call(
-        target,
-        { ...FINISH, timeoutMs: Math.min(FINISH.timeoutMs, leftMs()) },
-        { place: next, end, settings },
-      )
-      if (node.cluster.lockedBy !== null || place.current !== before || !place.keep(next))
-        throw new AdminError('a restore or a failover has begun meanwhile')
-      void news.exchange()
+      const { end } = await switchOver(this.#parts, shutdown, {
+        // A clean shutdown has sent all of the log to the standby.
+        async catchUp() {
+          const position = shutdownPosition(data)
+          if (position !== null) return position
+          throw new AdminError('Postgres did not shut down cleanly, so the database stays where it is')
+        },
+        async promote(position) {
+          const settings = readFileSync(join(data, 'postgresql.auto.conf'), 'utf8').replace(
+            /^synchronous_standby_names = .*$/m,
+            (line) => withNewHost(line, node.nodeId, target),
+          )
+          const finish = { ...FINISH, timeoutMs: Math.min(FINISH.timeoutMs, leftMs()) }
+          await node.calls.call(target, finish, { place: next, end: position, settings })
+          return { next, end: position }
+        },
+      })
       await keepAsStandby(stateDir, { position: end + RECORD_HEADER_BYTES, limits, wasPrimary: cause === 'stop' })
       this.#standby.inherited()
     })

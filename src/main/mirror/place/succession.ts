@@ -5,6 +5,7 @@ import { callKind } from '../../cluster/calls.ts'
 import { Failover } from '../failover/failover.ts'
 import type { MirrorParts } from '../host.ts'
 import { OwnStandby } from '../standby/own-standby.ts'
+import { RestoreStandby } from '../standby/restore-standby.ts'
 import { Standbys } from '../standby/standbys.ts'
 import { Handover } from './handover.ts'
 import { Takeover } from './takeover.ts'
@@ -19,22 +20,24 @@ const OTHERS_MS = 10_000
 const POLL_MS = 200
 
 export class Succession {
-  readonly standbys: Standbys
+  readonly restoreStandby: RestoreStandby
   readonly handover: Handover
   readonly failover: Failover
   readonly #parts: MirrorParts
+  readonly #standbys: Standbys
   readonly #standby: OwnStandby
   readonly #takeover: Takeover
 
   constructor(parts: MirrorParts) {
     this.#parts = parts
     this.#standby = new OwnStandby(parts)
+    this.restoreStandby = new RestoreStandby(parts)
     this.#takeover = new Takeover(parts, this.#standby)
-    this.standbys = new Standbys(parts, (ready) => this.failover.readiness.obstacle(ready))
-    this.handover = new Handover(parts, this.#standby, this.standbys)
+    this.#standbys = new Standbys(parts, (ready) => this.failover.readiness.obstacle(ready))
+    this.handover = new Handover(parts, this.#standby, this.#standbys)
     this.failover = new Failover(parts, {
       standby: this.#standby,
-      ready: () => this.standbys.ready,
+      ready: () => this.#standbys.ready,
       isHandingOver: () => this.handover.isSwitching,
       journal: () => this.handover.journal,
     })
@@ -47,6 +50,11 @@ export class Succession {
     }
   }
 
+  /** The standbys of the embedded Postgres, or those of the operator's server. */
+  get standbys(): Pick<Standbys, 'start' | 'report' | 'refresh'> {
+    return this.#parts.place.host === null ? this.restoreStandby : this.#standbys
+  }
+
   /**
    * Call this first when the node is told to stop. It hands the database over, if this node runs it and a standby is
    * ready. Otherwise, it waits for the other nodes that stop, because they need the database to do so. It does not fail.
@@ -55,7 +63,7 @@ export class Succession {
     const { node, place } = this.#parts
     const beganMs = performance.now()
     this.#standby.isStopping = true
-    this.standbys.stop()
+    this.#standbys.stop()
     await Promise.all([this.failover.leave(), this.#takeover.settled()])
     if (node.cluster.nodeIds.length === 0 || place.host !== node.nodeId) return
     await this.#handOver(beganMs)
@@ -64,14 +72,14 @@ export class Succession {
   }
 
   async stop(): Promise<void> {
-    this.standbys.stop()
-    await Promise.all([this.failover.stop(), this.#standby.stop()])
+    this.#standbys.stop()
+    await Promise.all([this.failover.stop(), this.#standby.stop(), this.restoreStandby.stop()])
   }
 
   /** Tries each standby that is ready, or soon will be. */
   async #handOver(beganMs: number): Promise<void> {
     const { node, place, logs } = this.#parts
-    const { standbys, handover } = this
+    const [standbys, handover] = [this.#standbys, this.handover]
     const failed = new Set<NodeId>()
     for (; place.host === node.nodeId || handover.isSwitching; await sleep(POLL_MS)) {
       if (performance.now() > beganMs + LEAVE_MS) return

@@ -5,7 +5,7 @@ import type { Place } from '../../config/metadata-place.ts'
 import type { MirrorParts } from '../host.ts'
 import { flushedPosition } from '../log/roster-table.ts'
 import type { OwnStandby } from '../standby/own-standby.ts'
-import { incomingFolder } from './incoming.ts'
+import { stageDatabase, stopAsPrimary } from './incoming.ts'
 
 interface Finish {
   place: Place
@@ -62,7 +62,8 @@ export class Takeover {
         this.#finishedMs = performance.now()
         try {
           await server.replay(end + 1, AbortSignal.timeout(FINISH_MS))
-          await server.becomeDatabase(incomingFolder(node.config.stateDir, next), settings)
+          await stopAsPrimary(server.postgres, () => settings)
+          stageDatabase(node.config.stateDir, server.postgres, next)
           this.#finishedMs = performance.now()
         } finally {
           await discard()

@@ -73,7 +73,8 @@ export function takePartInRestores(parts: MirrorParts): void {
   calls.handle(LOCK, async (replaced, from) => {
     const { lockedBy } = cluster
     const refusal = lockRefusal({ place: place.current, lockedBy }, replaced, from)
-    if (refusal === 'outdated') throw new AdminError('another restore has brought the metadata back meanwhile')
+    if (refusal === 'outdated')
+      throw new AdminError('a failover, a handover or another restore has brought the metadata back meanwhile')
     if (refusal === 'locked') throw new AdminError(lockedText(calls.nameOf(lockedBy!)))
     cluster.update({ lockedBy: from })
     if (from !== node.nodeId) logger.warn({ by: from }, 'a restore of the metadata has begun: this node waits for it')

@@ -7,6 +7,7 @@ import { ScratchServer } from '../../postgres/embedded/scratch-server.ts'
 import { databaseOf, reserveTimelines, startRecovery, writeLog } from '../backups/recovery-folder.ts'
 import { originOf, readStoredBackup, type StoredBackup } from '../backups/stored-backups.ts'
 import { forksFrom, isEndOfLog } from '../log/timelines.ts'
+import type { ReplayingStandby } from '../standby/replaying-standby.ts'
 import type { RestoreHosts } from './hosts.ts'
 
 export interface RecoveryOptions {
@@ -23,8 +24,9 @@ export interface RecoveryOptions {
 }
 
 export interface Recovered {
-  /** It runs, and takes writes. */
+  /** It runs. It takes writes, unless it is that of a `standby` which is not promoted yet. */
   server: ScratchServer
+  standby?: ReplayingStandby
   backup: StoredBackup
   /** Whether the server has all of the log that the hosts hold. */
   isLogWhole: boolean
@@ -85,7 +87,7 @@ async function recoverFrom(options: RecoveryOptions, backup: StoredBackup, serve
   await server.unpack(tar())
   progress.now = 'reading the log behind the backup'
   const ends = [...hosts.endsOf(log).values()].flat()
-  const path = forksFrom(backup.start.timeline, hosts.place, ends)
+  const path = forksFrom(backup.start.timeline, hosts.place, ends, until?.getTime())
   const replayed = [backup.start, ...path].map((one) => one.timeline)
   const timeline = replayed.at(-1)!
   const end = await writeLog(server, backup, (from) => hosts.readLog(from), path)
@@ -94,18 +96,24 @@ async function recoverFrom(options: RecoveryOptions, backup: StoredBackup, serve
   const isLogWhole = backup.defect === undefined && isEndOfLog({ timeline, position: end }, hosts.place, ends)
   const next = await hosts.nextTimeline(log, timeline, warn)
   reserveTimelines(server, timeline, next)
+  // A restore may have converted the operator's server since the backup.
+  const isConverted = path.some(({ converted }) => converted !== undefined && end > converted.position)
+  const opened: StoredBackup = isConverted
+    ? { ...backup, origin: { ...originOf(backup), holds: 'both', own: null } }
+    : backup
+  if (isConverted) server.alteredSettings = ''
   progress.now = 'Postgres applies the log'
   const target = until?.toISOString().replace('T', ' ').replace('Z', '+00')
-  await startRecovery(server, backup, {
+  await startRecovery(server, opened, {
     ...(path.length === 0 ? {} : { recovery_target_timeline: String(timeline) }),
     ...(target === undefined ? {} : { recovery_target_time: target }),
   })
   return {
     server,
-    backup,
+    backup: opened,
     isLogWhole,
     replayed,
     timeline: next,
-    config: (side) => server.config(databaseOf(backup, side)),
+    config: (side) => server.config(databaseOf(opened, side)),
   }
 }

@@ -4,31 +4,36 @@
  */
 import { appendFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { AdminError } from '../../../shared/admin-error.ts'
-import type { DriveId, NodeId } from '../../../shared/ids.ts'
-import type { Native } from '../../../shared/native.ts'
+import type { NodeId } from '../../../shared/ids.ts'
 import type { KnownCluster } from '../../cluster/known-cluster.ts'
 import type { Place } from '../../config/metadata-place.ts'
-import type { Side } from '../../metadata/transfer/tables.ts'
 import { withClient } from '../../postgres/connection.ts'
-import { hasDatabase, installDatabase } from '../../postgres/embedded/data-folder.ts'
+import { hasDatabase } from '../../postgres/embedded/data-folder.ts'
 import { postgresLayout } from '../../postgres/embedded/layout.ts'
 import type { ScratchServer } from '../../postgres/embedded/scratch-server.ts'
 import { removeUnfinishedFolders } from '../../postgres/embedded/unfinished-folders.ts'
-import { migrate, MIGRATIONS } from '../../postgres/migrate.ts'
-import { isOfGlobal, originOf, storedBackups, storedBackupsOf, type StoredBackup } from '../backups/stored-backups.ts'
+import { originOf, type StoredBackup } from '../backups/stored-backups.ts'
 import type { MirrorParts } from '../host.ts'
-import { readRoster } from '../log/roster-table.ts'
-import { incomingFolder } from '../place/incoming.ts'
+import { receiverName } from '../log/quorum.ts'
 import { DATABASE_MARK, wasSettled } from '../place/settled.ts'
-import { forgetStopped, makeRoomForRestore, wasDatabaseMovedAway } from '../standby/standby-folder.ts'
-import { isOnlyDatabase, leaseWaitMs, mayBegin } from './fencing.ts'
+import { switchOver, type PrimaryFence } from '../place/switchover.ts'
+import type { RestoreStandby } from '../standby/restore-standby.ts'
+import { forgetStopped, wasDatabaseMovedAway } from '../standby/standby-folder.ts'
+import { isOnlyDatabase, leaseWaitMs, mayBegin, type Attendance } from './fencing.ts'
 import { RestoreHosts } from './hosts.ts'
 import { matchRowsToDrives, type Matched, type MatchOptions, type RecoveredServers } from './match-rows.ts'
-import { NothingLater, recover, type Recovered } from './recovery.ts'
 import { keepRestoreEvent } from './restore-event.ts'
-import { asDataFolders, asEmbedded, databasesLeftOut, requireEmptyFolder, requireFitsEmbedded } from './results.ts'
+import {
+  asDataFolders,
+  asEmbedded,
+  databasesLeftOut,
+  requireEmptyFolder,
+  requireFitsEmbedded,
+  type Result,
+  type Written,
+} from './results.ts'
+import { makeWritable, recoverServers } from './servers.ts'
 
 export interface RestoreRequest {
   /** The moment to restore, in milliseconds. With null, all changes are restored. */
@@ -60,6 +65,7 @@ export interface RestoreContext extends MirrorParts {
   /** How long a node of this cluster may serve after the last renewal of its lease. */
   leaseMs: number
   version: string
+  standby: RestoreStandby
 }
 
 /** Each line is `bucket/key` as a JSON string. */
@@ -74,7 +80,7 @@ export async function restoreMetadata(
   request: RestoreRequest,
   progress: RestoreProgress,
 ): Promise<Restored> {
-  const { node, place, news } = context
+  const { node, place } = context
   const { stateDir } = node.config
   const hasOwn = place.embedded !== null || (place.host === node.nodeId && hasDatabase(stateDir))
   // A failover or a handover may have brought the database to a node whose restore had ended early.
@@ -101,7 +107,7 @@ export async function restoreMetadata(
     throw error
   } finally {
     for (const server of servers) await server.remove()
-    if (place.current.epoch > hosts.place.epoch) await news.exchange()
+    await context.standby.takeBack()
   }
 }
 
@@ -141,7 +147,6 @@ async function restoreLocked(
   rmSync(unreadableFile, { force: true }) // An earlier restore may have left this file.
   const beganMs = Date.now()
   await removeUnfinishedFolders(postgresLayout(stateDir))
-  await makeRoomForRestore(stateDir)
   const warn = (line: string): void => void progress.warnings.push(line)
   const options: MatchOptions = {
     stateDir,
@@ -153,50 +158,30 @@ async function restoreLocked(
     unreadable: (names) =>
       appendFileSync(unreadableFile, names.map((name) => `${JSON.stringify(name)}\n`).join(''), { mode: 0o600 }),
   }
-  const servers = await recoverServers(options, scratch)
-  const missing = await missingNodes(context, request, hosts, servers)
-  const attendance = { place: hosts.place, present: hosts.present, rosters: hosts.rosters, missing }
-  if (request.dataFolders === null) await requireFitsEmbedded(servers, node.config.region)
-  progress.now = 'comparing the database with the drives'
-  const { regional, global } = servers
-  const isSettled = await wasSettled(
-    { regional: regional.config('regional'), global: global?.config('global') ?? null },
-    hosts.drives.map((driveId) => options.native.driveMark(driveId, DATABASE_MARK)),
-    regional.timeline - regional.replayed.at(-1)!,
-  )
-  const matched = await matchRowsToDrives(options, servers)
-  // Only the roster at the very end of the whole log says which hosts the server waits for.
-  if (!matched.isWhole && !request.missingAreOff && !isOnlyDatabase(attendance, regional.roster))
-    throw cannotRuleOut(context, missing)
-  const isCluster = node.cluster.content !== null
-  const { epoch: before } = servers.regional.roster
-  const epoch = isCluster ? nextEpoch(Math.max(hosts.place.epoch, before)) : before
-  const leftOut = await databasesLeftOut(servers)
-  const result = { servers, missing, epoch, isConfirmed: isSettled && matched.isWhole, scratch, progress }
-  const written =
-    request.dataFolders === null ? await asEmbedded(context, result) : await asDataFolders(request.dataFolders, result)
-
-  progress.now = 'waiting until no missing host can serve from the old database'
-  await sleep(leaseWaitMs(attendance, context.leaseMs, hosts.silentMs))
-  const own = [servers.regional, servers.global].flatMap((one) =>
-    one && originOf(one.backup).own ? originOf(one.backup).log : [],
-  )
-  const { term: _, ...lasting } = hosts.place
-  const next: Place = {
-    ...lasting,
-    epoch,
-    turn: 0,
-    host: request.dataFolders === null ? node.nodeId : null,
-    urls: request.dataFolders === null ? null : hosts.place.urls,
-    replacedLogs: [...new Set([...hosts.place.replacedLogs, ...own])],
+  let missing: NodeId[] = []
+  const locks: PrimaryFence = {
+    requireCurrent() {
+      if (node.cluster.content !== null && node.cluster.lockedBy !== node.nodeId)
+        throw new AdminError('another restore has brought the metadata back meanwhile')
+    },
+    leaseLeftMs: () => leaseWaitMs(attendanceOf(hosts, missing), context.leaseMs, hosts.silentMs),
   }
-  if (isCluster) await written.publish(incomingFolder(stateDir, next), () => requireKept(context, next))
-  else await installDatabase(stateDir, scratch.at(-1)!.folder)
+  const { matched, leftOut, written, told } = await switchOver(context, locks, {
+    async catchUp() {
+      const servers = await recoverServers(context, options, scratch)
+      missing = await missingNodes(context, request, hosts, servers)
+      if (request.dataFolders === null) await requireFitsEmbedded(servers, node.config.region)
+      return servers
+    },
+    promote: (servers) => promote(context, request, options, { servers, missing, scratch }),
+  })
+  await written.install()
   // The next restore on this host must not take the same stop for the operator's wish again.
   forgetStopped(stateDir)
   const { isWhole, untilMs } = matched
   const downSinceMs = request.untilMs === null ? untilMs : beganMs
   keepRestoreEvent(stateDir, { by: node.nodeId, askedMs: request.untilMs, missing, isWhole, untilMs, downSinceMs })
+  await told
   return {
     ...matched,
     missingHosts: missing.map((nodeId) => node.calls.nameOf(nodeId)),
@@ -207,71 +192,73 @@ async function restoreLocked(
   }
 }
 
+/** Makes the recovered servers match the drives, and turns them into the result. @throws AdminError */
+async function promote(
+  context: RestoreContext,
+  { dataFolders, missingAreOff }: RestoreRequest,
+  options: MatchOptions,
+  recovered: Pick<Result, 'servers' | 'missing' | 'scratch'>,
+): Promise<{ next: Place | null; matched: Matched; leftOut: string; written: Written }> {
+  const { nodeId, cluster } = context.node
+  const { hosts, progress, native } = options
+  const { servers, missing } = recovered
+  const { regional, global } = servers
+  const receivers = dataFolders === null ? regional.roster.members.filter((one) => hosts.present.has(one)) : []
+  const slots = receivers.map((one) => receiverName(one, nodeId))
+  const fork = (await regional.standby?.promote(regional.timeline, slots)) ?? null
+  if (fork !== null) await makeWritable(regional)
+  progress.now = 'comparing the database with the drives'
+  const isSettled = await wasSettled(
+    { regional: regional.config('regional'), global: global?.config('global') ?? null },
+    hosts.drives.map((driveId) => native.driveMark(driveId, DATABASE_MARK)),
+    regional.timeline - regional.replayed.at(-1)!,
+  )
+  const matched = await matchRowsToDrives(options, servers)
+  // Only the roster at the very end of the whole log says which hosts the server waits for.
+  if (!matched.isWhole && !missingAreOff && !isOnlyDatabase(attendanceOf(hosts, missing), regional.roster))
+    throw cannotRuleOut(context, missing)
+  const leftOut = await databasesLeftOut(servers)
+  const place = cluster.content === null ? null : nextPlace(hosts.place, servers, dataFolders === null ? nodeId : null)
+  const isContinued = fork !== null && matched.isWhole && isOnDrives(regional.backup, hosts.drives)
+  const result: Result = {
+    ...recovered,
+    place,
+    progress,
+    isConfirmed: isSettled && matched.isWhole,
+    continuation: isContinued ? { fork, receivers } : null,
+  }
+  const written = dataFolders === null ? await asEmbedded(context, result) : await asDataFolders(dataFolders, result)
+  progress.now = 'waiting until no missing host can serve from the old database'
+  return { next: written.place, matched, leftOut, written }
+}
+
+const attendanceOf = ({ place, present, rosters }: RestoreHosts, missing: readonly NodeId[]): Attendance => ({
+  place,
+  present,
+  rosters,
+  missing,
+})
+
+const isOnDrives = ({ blobs }: StoredBackup, drives: readonly string[]): boolean =>
+  blobs.every(({ group }) => group.members.filter((driveId) => drives.includes(driveId)).length >= group.k)
+
+/** @param host null if the result is for the operator's servers */
+function nextPlace({ term: _, ...before }: Place, { regional, global }: RecoveredServers, host: NodeId | null): Place {
+  const own = [regional, global].flatMap((one) => (one && originOf(one.backup).own ? originOf(one.backup).log : []))
+  return {
+    ...before,
+    epoch: nextEpoch(Math.max(before.epoch, regional.roster.epoch)),
+    turn: 0,
+    host,
+    urls: host === null ? before.urls : null,
+    replacedLogs: [...new Set([...before.replacedLogs, ...own])],
+    // The forks are those of an embedded Postgres.
+    ...(own.length === 0 ? {} : { forks: [] }),
+  }
+}
+
 /** It follows the clock, because a missing host may hold the result of an earlier restore that no other host knows. */
 const nextEpoch = (last: number): number => Math.max(last + 1, Math.floor((Date.now() - Date.UTC(2026, 0, 1)) / 1000))
-
-function requireKept({ node, place }: RestoreContext, next: Place): void {
-  if (node.cluster.lockedBy !== node.nodeId || !place.keep(next))
-    throw new AdminError('another restore has brought the metadata back meanwhile')
-}
-
-async function recoverServers(options: MatchOptions, scratch: ScratchServer[]): Promise<RecoveredServers> {
-  const { native, hosts, warn } = options
-  const backups = storedBackups(
-    native,
-    hosts.drives.filter((driveId) => isReadable(native, driveId, warn)),
-  )
-  const open = async (
-    side: Side,
-    from: StoredBackup[],
-    until = options.until,
-  ): Promise<RecoveredServers['regional']> => {
-    const recovered = await recover({ ...options, until }, from)
-    if (recovered === null)
-      throw new AdminError(
-        `no backup of the ${side === 'global' ? 'global database' : 'metadata'} that can be read was found on the drives: ` +
-          (backups.length === 0 && hosts.drives.length === 1
-            ? 'a node whose only drive is on the disk of its state folder keeps no mirror. If that was so, only an export ' +
-              '(`anvil admin metadata import`) or a copy of the state folder helps. Otherwise, are drives missing?'
-            : 'are drives missing?'),
-      )
-    scratch.push(recovered.server)
-    await prepare(recovered)
-    return { ...recovered, roster: await withClient(recovered.config(side), (client) => readRoster(client, side)) }
-  }
-  const regional = await open(
-    'regional',
-    backups.filter((one) => !isOfGlobal(one)),
-  )
-  if (regional.roster.moved_to !== null)
-    throw new AdminError(
-      `the metadata has moved to ${regional.roster.moved_to}: restore those servers with their own tools`,
-    )
-  const ofGlobal = backups.filter(isOfGlobal)
-  if (originOf(regional.backup).holds === 'both') return { regional, global: regional }
-  if (ofGlobal.length === 0) return { regional, global: null }
-  const global = await open('global', ofGlobal).catch((error: unknown) => {
-    if (error instanceof NothingLater) return open('global', ofGlobal, null)
-    throw error
-  })
-  return { regional, global }
-}
-
-/** Lets the databases take writes again after a move that was cut off, and brings an embedded one to this version. */
-async function prepare({ backup, config }: Recovered): Promise<void> {
-  const { holds, own } = originOf(backup)
-  for (const side of holds === 'both' ? (['global', 'regional'] as const) : [holds]) {
-    await withClient(config(side), async (client) => {
-      const { rowCount } = await client.query(`SELECT WHERE current_setting('default_transaction_read_only')::bool`)
-      if (rowCount === 0) return
-      await client.query('SET default_transaction_read_only = off')
-      await client.query(
-        `ALTER DATABASE ${client.escapeIdentifier(client.database!)} RESET default_transaction_read_only`,
-      )
-    })
-    if (own === null) await migrate(config(side), MIGRATIONS[side])
-  }
-}
 
 /** The nodes that do not take part. @throws AdminError if they cannot be asked */
 async function missingNodes(
@@ -300,13 +287,3 @@ const cannotRuleOut = ({ node }: RestoreContext, missing: readonly NodeId[]): Ad
       `${missing.map((nodeId) => node.calls.nameOf(nodeId)).join(', ')}. Start those that you can. ` +
       'Make sure that the others are off, and add --missing-hosts-are-off',
   )
-
-function isReadable(native: Native, driveId: DriveId, warn: (line: string) => void): boolean {
-  try {
-    storedBackupsOf(native, driveId)
-    return true
-  } catch (error) {
-    warn(`the list of backups on drive ${driveId} cannot be read: ${(error as Error).message}`)
-    return false
-  }
-}

@@ -1,21 +1,27 @@
 /** Turns recovered servers into the result of a restore: the embedded Postgres, or data folders for the operator. */
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { ClientConfig } from 'pg'
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { NodeId } from '../../../shared/ids.ts'
+import type { Fork, Place } from '../../config/metadata-place.ts'
 import type { Side } from '../../metadata/transfer/tables.ts'
 import { withClient } from '../../postgres/connection.ts'
+import { installDatabase, shutdownPosition } from '../../postgres/embedded/data-folder.ts'
 import { ScratchServer } from '../../postgres/embedded/scratch-server.ts'
+import { DATABASE_USER } from '../../postgres/embedded/settings.ts'
 import { createDatabases, EMBEDDED_DATABASES } from '../../postgres/embedded/supervisor.ts'
 import { syncFolder } from '../../secrets/private-file.ts'
 import { originOf } from '../backups/stored-backups.ts'
+import type { Roster } from '../log/roster.ts'
 import { changeRoster, readRoster } from '../log/roster-table.ts'
 import { logOfSystem } from '../log/server-facts.ts'
 import { copyMetadata, whyNotOneRegion } from '../place/copy.ts'
+import { stageDatabase, stopAsPrimary } from '../place/incoming.ts'
 import { confirmDatabase } from '../place/settled.ts'
+import { convertToEmbedded, whyNotConvertible } from './conversion.ts'
 import type { RecoveredServers } from './match-rows.ts'
 import type { RestoreContext } from './restore.ts'
 
@@ -23,21 +29,22 @@ export interface Result {
   servers: RecoveredServers
   /** The nodes that do not take part. */
   missing: readonly NodeId[]
-  epoch: number
+  /** The new place, or null on a host without a cluster. */
+  place: Place | null
+  /** Set if the newest backup and the log after it lead up to the promoted standby. The receivers have slots there. */
+  continuation: { fork: Fork; receivers: NodeId[] } | null
   /** Whether removal may go on without an operator. */
   isConfirmed: boolean
-  /** The servers that the caller removes at the end. The embedded Postgres is made of the last one. */
+  /** The servers that the caller removes at the end. */
   scratch: ScratchServer[]
   progress: { now: string }
 }
 
 export interface Written {
   folders: string[]
-  /**
-   * Puts the result where it is used, and calls `keep`, which stores the new place. Nothing may run on the result before.
-   * @param incoming where the embedded Postgres of the new place is expected
-   */
-  publish(incoming: string, keep: () => void): Promise<void>
+  place: Place | null
+  /** Puts the result where it is used. Call it when the place is stored, because nothing may run on the result before. */
+  install(): Promise<void>
 }
 
 const run = promisify(execFile)
@@ -62,35 +69,18 @@ export async function databasesLeftOut({ global }: RecoveredServers): Promise<st
   return rowCount === 0 ? '' : 'the further regional databases'
 }
 
-export async function asEmbedded({ node, version }: RestoreContext, result: Result): Promise<Written> {
-  const { servers, scratch, progress } = result
+export async function asEmbedded(context: RestoreContext, result: Result): Promise<Written> {
+  const { node } = context
+  const { stateDir } = node.config
+  const { servers } = result
   const { rows: leases } = await withClient(servers.regional.config('regional'), (client) =>
     client.query<{ node_id: NodeId; process_id: string | null }>('SELECT node_id, process_id FROM nodes'),
   )
   const holders = leases
     .filter((row) => result.missing.includes(row.node_id))
     .map((row) => [row.node_id, row.process_id])
-  let { server } = servers.regional
-  let log = originOf(servers.regional.backup).log
-  if (originOf(servers.regional.backup).own !== null) {
-    // The operator's servers have other roles and locales, and there may be two of them. So their rows are copied.
-    progress.now = 'copying the rows into the embedded Postgres'
-    scratch.push((server = new ScratchServer(node.config.stateDir)))
-    await server.create()
-    await server.start()
-    await createDatabases(server.config('postgres'))
-    const from = { regional: servers.regional.config('regional'), global: servers.global!.config('global') }
-    const to = {
-      regional: server.config(EMBEDDED_DATABASES.regional),
-      global: server.config(EMBEDDED_DATABASES.global),
-    }
-    await copyMetadata(from, to, version, progress)
-    const { rows } = await withClient(to.regional, (client) =>
-      client.query<{ id: string }>('SELECT system_identifier::text AS id FROM pg_control_system()'),
-    )
-    log = logOfSystem(rows[0]!.id)
-  }
-  const regional = server.config(EMBEDDED_DATABASES.regional)
+  const { server, log, isConverted } = await embeddedServer(context, result)
+  const regional = { ...server.config(EMBEDDED_DATABASES.regional), user: DATABASE_USER }
   // The restored rows say that nodes hold leases, but the processes that held them end with this restore. A missing
   // host has not given its lease back, so that one only expires.
   await withClient(regional, (client) =>
@@ -101,18 +91,45 @@ export async function asEmbedded({ node, version }: RestoreContext, result: Resu
     ),
   )
   await withClient(regional, (client) => client.query('DELETE FROM leases'))
-  await beginEpoch(regional, 'regional', result, log)
-  await stop(server)
-  return {
-    folders: [],
-    publish(incoming, keep) {
-      rmSync(incoming, { recursive: true, force: true })
-      renameSync(server.folder, incoming)
-      syncFolder(dirname(incoming))
-      keep()
-      return Promise.resolve()
-    },
+  const continuation = isConverted ? result.continuation : null
+  await beginEpoch(regional, 'regional', result, { log_id: log, invited: continuation?.receivers ?? [] })
+  await stopAsPrimary(server, isConverted ? () => '' : withoutStandbyNames)
+  if (result.place === null)
+    return { folders: [], place: null, install: () => installDatabase(stateDir, server.folder) }
+  const converted = { position: shutdownPosition(server.folder)!, atMs: Date.now() }
+  const place = continuation === null ? result.place : { ...result.place, forks: [{ ...continuation.fork, converted }] }
+  stageDatabase(stateDir, server, place)
+  // The node installs the database at its next start.
+  return { folders: [], place, install: () => Promise.resolve() }
+}
+
+/** Returns a running server with both databases, under the names and the role of the embedded Postgres. */
+async function embeddedServer(
+  { node, version }: RestoreContext,
+  { servers: { regional, global }, scratch, progress }: Result,
+): Promise<{ server: ScratchServer; log: number; isConverted: boolean }> {
+  const { standby, backup } = regional
+  const { own, log } = originOf(backup)
+  if (own === null) return { server: regional.server, log, isConverted: false }
+  // A failed test replay may have found values that the embedded Postgres cannot read. Only a copy notices those.
+  if (standby !== undefined && !backup.replay?.failure && (await whyNotConvertible(standby)) === '') {
+    progress.now = 'making the standby the embedded Postgres'
+    await convertToEmbedded(standby, global === regional ? null : global!.config('global'), version)
+    return { server: regional.server, log, isConverted: true }
   }
+  progress.now = 'copying the rows into the embedded Postgres'
+  const server = new ScratchServer(node.config.stateDir)
+  scratch.push(server)
+  await server.create()
+  await server.start()
+  await createDatabases(server.config('postgres'))
+  const from = { regional: regional.config('regional'), global: global!.config('global') }
+  const to = { regional: server.config(EMBEDDED_DATABASES.regional), global: server.config(EMBEDDED_DATABASES.global) }
+  await copyMetadata(from, to, version, progress)
+  const { rows } = await withClient(to.regional, (client) =>
+    client.query<{ id: string }>('SELECT system_identifier::text AS id FROM pg_control_system()'),
+  )
+  return { server, log: logOfSystem(rows[0]!.id), isConverted: false }
 }
 
 /** @throws AdminError */
@@ -141,8 +158,8 @@ export async function asDataFolders(folder: string, result: Result): Promise<Wri
     }
   })
   for (const { recovered, side, unfinished } of all) {
-    await beginEpoch(recovered.config(side), side, result, 0)
-    await stop(recovered.server)
+    await beginEpoch(recovered.config(side), side, result, { log_id: 0, invited: [] })
+    await stopAsPrimary(recovered.server, withoutStandbyNames)
     result.progress.now = `writing ${unfinished}`
     // The folder may be on another file system.
     await run('mv', ['-T', recovered.server.folder, unfinished])
@@ -150,8 +167,8 @@ export async function asDataFolders(folder: string, result: Result): Promise<Wri
   }
   return {
     folders: all.map(({ path }) => path),
-    publish(_incoming, keep) {
-      keep()
+    place: result.place,
+    install() {
       for (const { path, unfinished } of all) if (!existsSync(path)) renameSync(unfinished, path)
       syncFolder(folder)
       return Promise.resolve()
@@ -163,18 +180,15 @@ export async function asDataFolders(folder: string, result: Result): Promise<Wri
 async function beginEpoch(
   config: ClientConfig,
   side: Side,
-  { epoch, isConfirmed }: Result,
-  log: number,
+  { place, servers, isConfirmed }: Result,
+  fields: Pick<Roster, 'log_id' | 'invited'>,
 ): Promise<void> {
+  const { epoch } = place ?? servers.regional.roster
   await withClient(config, async (client) => {
     const { version } = await readRoster(client, side)
-    await changeRoster(client, side, version, { epoch, log_id: log, members: [], previous: null, invited: [] })
+    await changeRoster(client, side, version, { ...fields, epoch, members: [], previous: null })
   })
   if (isConfirmed && side === 'regional') await confirmDatabase(config)
 }
 
-async function stop(server: ScratchServer): Promise<void> {
-  await server.stop()
-  server.alteredSettings = server.alteredSettings.replace(/^synchronous_standby_names = .*\n/m, '')
-  syncFolder(server.folder)
-}
+const withoutStandbyNames = (settings: string): string => settings.replace(/^synchronous_standby_names = .*\n/m, '')

@@ -7,7 +7,7 @@ import { removeSuperseded } from '../../postgres/embedded/data-folder.ts'
 import type { MirrorParts } from '../host.ts'
 import { withTimeouts } from '../log/server-watch.ts'
 import { readStopped, removeStandby, roomBytes } from './standby-folder.ts'
-import { StandbyServer } from './standby-server.ts'
+import { StreamingStandby } from './streaming-standby.ts'
 
 /** What the primary sees. */
 export interface FollowRequest {
@@ -24,10 +24,10 @@ export type StandbyState = { phase: 'starting' | 'following' } | { phase: 'unabl
 export const FOLLOW = callKind<FollowRequest, StandbyState>('standby/follow', 2000)
 
 /** A standby is removed when the database has worked for this long, and its host has not asked for it. */
-const UNWANTED_MS = 60_000
+export const UNWANTED_MS = 60_000
 const CHECK_MS = 1000
 /** Each attempt may copy the whole database. */
-const RETRY_PAUSES: Pauses = { firstMs: 2000, longestMs: 600_000 }
+export const RETRY_PAUSES: Pauses = { firstMs: 2000, longestMs: 600_000 }
 
 export class OwnStandby {
   /** Set when the node begins to stop. It then takes no database over. */
@@ -36,7 +36,7 @@ export class OwnStandby {
   primarySettings = ''
   readonly #parts: MirrorParts
   readonly #timer: NodeJS.Timeout
-  #server: StandbyServer | null = null
+  #server: StreamingStandby | null = null
   #turn: Promise<unknown> = Promise.resolve()
   #queued = 0
   #cancel = new AbortController()
@@ -50,9 +50,11 @@ export class OwnStandby {
     calls.handle(FOLLOW, (request, from) =>
       from === parts.place.host ? this.#follow(request) : { phase: 'unable', reason: 'it knows of another primary' },
     )
+    this.#timer = setInterval(() => this.#check(), CHECK_MS).unref()
+    // With the operator's servers, the folder belongs to restore-standby.ts.
+    if (parts.place.host === null) return
     if (readStopped(config.stateDir) === null) this.#inBackground(() => this.#remove())
     else this.want(UNWANTED_MS)
-    this.#timer = setInterval(() => this.#check(), CHECK_MS).unref()
   }
 
   get isRunning(): boolean {
@@ -80,7 +82,7 @@ export class OwnStandby {
    * Runs `work` with the standby, while nothing else changes it. `discard` removes what is left of the standby.
    * @throws AdminError if there is none
    */
-  use<T>(work: (server: StandbyServer, discard: () => Promise<void>) => Promise<T>): Promise<T> {
+  use<T>(work: (server: StreamingStandby, discard: () => Promise<void>) => Promise<T>): Promise<T> {
     return this.#inTurn(() => {
       const { nodeId } = this.#parts.node
       if (this.isStopping) throw new AdminError(`node ${nodeId} is stopping`)
@@ -109,7 +111,9 @@ export class OwnStandby {
       this.#inBackground(async () => {
         if ((await server?.isPaused()) === true) await this.#remove()
         const { regional } = this.#parts.place.servers
-        const follows = isCurrent ? await server.isStreaming() : await this.#server?.rejoin(regional)
+        const follows = isCurrent
+          ? await server.isStreaming()
+          : await this.#server?.rejoin(regional, this.#parts.node.logger)
         if (follows !== true) await this.#restart()
       })
     return this.#failure === null ? { phase: 'starting' } : { phase: 'unable', reason: this.#failure.reason }
@@ -131,7 +135,7 @@ export class OwnStandby {
     try {
       await this.#shutDown().catch((error: unknown) => node.logger.info({ err: error }, 'the standby is built anew'))
       await removeSuperseded(node.config.stateDir)
-      this.#server = await StandbyServer.start(node, place.servers.regional, signal)
+      this.#server = await StreamingStandby.start(node, place.servers.regional, signal)
       this.#failure = null
     } catch (error) {
       this.#failed((error as Error).message.split('\n')[0]!)

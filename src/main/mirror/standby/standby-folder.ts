@@ -7,6 +7,7 @@ import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { ClientBase } from 'pg'
 import { AdminError } from '../../../shared/admin-error.ts'
+import { formatBytes } from '../../../shared/amounts.ts'
 import { bytesOf } from '../../../shared/file-systems.ts'
 import { MIB } from '../../../shared/limits.ts'
 import { postgresLayout } from '../../postgres/embedded/layout.ts'
@@ -14,6 +15,7 @@ import { endProcessesIn } from '../../postgres/embedded/postmaster.ts'
 import { hasCode, syncFolder } from '../../secrets/private-file.ts'
 import { readStateFile, writeStateFile } from '../../secrets/state-file.ts'
 import { WAL_SEGMENT_BYTES } from '../backups/backup-list.ts'
+import type { BackupOrigin } from '../backups/stored-backups.ts'
 
 export const STANDBY_FOLDER = 'standby'
 
@@ -26,7 +28,15 @@ export interface StoppedStandby {
   limits: Limits
   /** Whether the folder was the database, until this node handed that over at its stop. */
   wasPrimary: boolean
+  /** Only the standby of an operator's server has it. */
+  origin?: StandbyOrigin
 }
+
+/** The server whose backup a standby began with. */
+export type StandbyOrigin = BackupOrigin & { systemId: string; timeline: number }
+
+export const higherLimits = (one: Limits, other: Limits = {}): Limits =>
+  Object.fromEntries(Object.entries(one).map(([name, value]) => [name, Math.max(value, other[name] ?? 0)]))
 
 /** So much of the end of the log is compared with the primary's. */
 const COMPARED_BYTES = 8192
@@ -108,6 +118,13 @@ export async function continuesFrom(stateDir: string, primary: ClientBase, posit
 export function roomBytes(stateDir: string): number {
   const { totalBytes, freeBytes } = bytesOf(statfsSync(stateDir))
   return freeBytes - Math.min(RESERVE_BYTES, totalBytes / 5)
+}
+
+/** @throws AdminError unless a standby may write so much more */
+export function requireRoom(stateDir: string, bytes: number): void {
+  const lackingBytes = bytes - roomBytes(stateDir)
+  if (lackingBytes > 0)
+    throw new AdminError(`a standby needs ${formatBytes(lackingBytes)} more free space in ${stateDir}`)
 }
 
 /** A restore needs room for the database. Removes the standby if the disk cannot hold both. */

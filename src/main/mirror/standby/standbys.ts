@@ -32,7 +32,7 @@ const REPORT = callKind<null, Judged & Partial<StandbyReport>>('standby/report',
 
 const ROUND_MS = 2000
 /** A standby that has more of the log left to apply is not ready. */
-const LAG_BYTES = 64 * MIB
+export const LAG_BYTES = 64 * MIB
 
 export class Standbys {
   readonly #parts: MirrorParts

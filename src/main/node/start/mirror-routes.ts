@@ -7,7 +7,7 @@ import { VERSION } from '../version.ts'
 import type { MirrorParts } from '../../mirror/host.ts'
 import { resumeCommits } from '../../mirror/log/resume.ts'
 import { MetadataMove, type MoveRequest } from '../../mirror/place/move.ts'
-import type { Handover } from '../../mirror/place/handover.ts'
+import type { Succession } from '../../mirror/place/succession.ts'
 import {
   restoreMetadata,
   type RestoreContext,
@@ -18,13 +18,14 @@ import {
 /** The time for a response to leave, before this process starts again. */
 const RESPONSE_MS = 100
 
-export const restoreContext = (parts: MirrorParts): RestoreContext => ({
+export const restoreContext = (parts: MirrorParts, standby: RestoreContext['standby']): RestoreContext => ({
   ...parts,
+  standby,
   leaseMs: leaseMsAmong(parts.node.cluster.nodeIds.length + 1),
   version: VERSION,
 })
 
-export function mirrorRoutes(parts: MirrorParts, handover: Handover): AdminRoutes {
+export function mirrorRoutes(parts: MirrorParts, { handover, restoreStandby }: Succession): AdminRoutes {
   const { node, place, logs } = parts
   const move = new MetadataMove(parts, VERSION)
   const resume = resumeCommits(parts)
@@ -50,7 +51,9 @@ export function mirrorRoutes(parts: MirrorParts, handover: Handover): AdminRoute
     'GET /metadata/progress': () => progress,
     'GET /metadata/obstacle': () => ({ obstacle: logs.isWatching ? logs.obstacle : '' }),
     'POST /metadata/restore': (_, request) =>
-      alone('a restore', () => restoreMetadata(restoreContext(parts), request as RestoreRequest, progress)),
+      alone('a restore', () =>
+        restoreMetadata(restoreContext(parts, restoreStandby), request as RestoreRequest, progress),
+      ),
     'POST /metadata/move': (_, request) => alone('a move', () => move.to(request as MoveRequest, progress)),
     'POST /metadata/move/cancel': () => alone('a move', () => move.cancel()),
     'POST /metadata/resume': resume,

@@ -58,3 +58,18 @@ export function shutdownPosition(data: string): number | null {
   if (control.readUInt32LE(CONTROL.state) !== CONTROL.shutDown) return null
   return Number(control.readBigUInt64LE(CONTROL.checkpoint))
 }
+
+/** The settings in `ControlFileData` of which a standby needs at least its primary's values, with their offsets. */
+const CONTROL_LIMITS = {
+  max_connections: 180,
+  max_worker_processes: 184,
+  max_wal_senders: 188,
+  max_prepared_transactions: 192,
+  max_locks_per_transaction: 196,
+}
+
+/** Returns the values that the primary had at the last position which the folder has applied. */
+export function limitsOfPrimary(data: string): Record<string, number> {
+  const control = readFileSync(join(data, 'global', 'pg_control'))
+  return Object.fromEntries(Object.entries(CONTROL_LIMITS).map(([name, offset]) => [name, control.readInt32LE(offset)]))
+}

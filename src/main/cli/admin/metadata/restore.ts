@@ -23,6 +23,7 @@ import {
   type Restored,
   type RestoreRequest,
 } from '../../../mirror/restore/restore.ts'
+import { RestoreStandby } from '../../../mirror/standby/restore-standby.ts'
 import { restoreContext } from '../../../node/start/mirror-routes.ts'
 import { loadIdentity } from '../../../node/node-id.ts'
 import { openPeerPort } from '../../../node/peers.ts'
@@ -131,14 +132,16 @@ async function restoreAsNode(
     deploymentId &&
     (await openPeerPort({ config, identity, processId: randomUUID(), deploymentId, plane: native, logger }))
   if (port) answerKnownNodes(parts, port.addresses.addrs)
+  const standby = new RestoreStandby(parts)
   const progress = { now: 'looking for a backup', warnings: [] }
   try {
     return await withProgress(
       () => progress.now,
-      () => restore(restoreContext(parts), request, progress),
+      () => restore(restoreContext(parts, standby), request, progress),
     )
   } finally {
     progress.warnings.forEach(warn)
+    await standby.stop().catch((error: Error) => warn(`the standby did not stop cleanly: ${error.message}`))
     if (port) await port.close()
   }
 }

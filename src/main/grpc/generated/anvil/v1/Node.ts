@@ -41,6 +41,7 @@ export interface Node {
   'inMaintenance'?: (boolean);
   /**
    * In a cluster with the embedded Postgres: primary if it runs the database, standby if it can take that over now, or ''.
+   * With mirrored servers of the operator: standby if a restore on this node would use its standby.
    */
   'databaseRole'?: (string);
 }
@@ -84,6 +85,7 @@ export interface Node__Output {
   'inMaintenance': (boolean);
   /**
    * In a cluster with the embedded Postgres: primary if it runs the database, standby if it can take that over now, or ''.
+   * With mirrored servers of the operator: standby if a restore on this node would use its standby.
    */
   'databaseRole': (string);
 }

@@ -1,6 +1,6 @@
 /**
  * Finds the end of the last whole record in a piece of Postgres' log. Postgres takes damage for the end of the log, so a
- * failover must know how far the replay has to get. The format is in xlog_internal.h and xlogrecord.h. Pure.
+ * standby must know how far the replay has to get. The format is in xlog_internal.h and xlogrecord.h. Pure.
  */
 import { WAL_SEGMENT_BYTES } from '../backups/backup-list.ts'
 
