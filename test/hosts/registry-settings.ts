@@ -15,6 +15,7 @@ export function registrySettings(): string[] {
   const cargoHome = process.env['CARGO_HOME'] ?? path.join(os.homedir(), '.cargo')
   return mounted([
     [certificates(), CERTIFICATES],
+    [path.join(import.meta.dirname, 'stand-ins', 'npmrc'), '/usr/local/lib/node_modules/npm/npmrc'],
     [npmConfig('userconfig'), '/root/.npmrc'],
     [npmConfig('globalconfig'), '/usr/local/etc/npmrc'],
     [path.join(cargoHome, 'config.toml'), '/usr/local/cargo/config.toml'],
