@@ -70,7 +70,7 @@ export class Candidate implements PrimaryFence {
   /**
    * Gets a term from the Raft group, and fences the nodes that have answered.
    * @param has the end of the candidate's log
-   * @throws Deferred if another candidate is at work, AdminError if the group does not answer
+   * @throws Deferred if another candidate is at work, or if the group has no leader
    */
   async fence(has: LogPlace): Promise<void> {
     const { calls, nodeId } = this.#parts.node
@@ -110,7 +110,7 @@ export class Candidate implements PrimaryFence {
   async #claim(timeline: number): Promise<number> {
     const { calls, nodeId } = this.#parts.node
     const { before } = this
-    const lastText = await this.#voter.swap('', '')
+    const lastText = await this.#swap('', '')
     const last = lastText === '' ? { term: 0, candidate: null } : (JSON.parse(lastText) as Claim)
     if (last.candidate !== null && last.candidate !== nodeId && last.term > termOf(before)) {
       const rival = (await calls.callEach([last.candidate], VIEW, null)).get(last.candidate)
@@ -127,7 +127,14 @@ export class Candidate implements PrimaryFence {
       views.flatMap(({ fence }) => fence ?? []),
     )
     const text = JSON.stringify(claim)
-    if ((await this.#voter.swap(lastText, text)) !== text) throw new Overtaken('another node has got the next term')
+    if ((await this.#swap(lastText, text)) !== text) throw new Overtaken('another node has got the next term')
     return claim.term
+  }
+
+  /** An election may be under way, so a failure is no reason to back off. */
+  #swap(expected: string, next: string): Promise<string> {
+    return this.#voter.swap([...this.views.keys()], expected, next).catch((cause: unknown) => {
+      throw new Deferred('more than half of the voters must answer', 'Refused', { cause })
+    })
   }
 }

@@ -50,7 +50,7 @@ export class Failover {
     const { node, place } = parts
     this.#parts = parts
     this.#options = options
-    const voter = (this.#voter = new OwnVoter(parts))
+    const voter = (this.#voter = new OwnVoter(parts, (nodeId) => this.#heartbeats.isUnreachable(nodeId)))
     const heartbeats = (this.#heartbeats = new Heartbeats(parts, {
       voter: () => voter.state(),
       successors: () => (node.config.standbys > 0 && place.current.group !== undefined ? options.ready() : null),

@@ -57,6 +57,8 @@ export const POSTGRES_SILENT_MS = 5000
 const STALL_MS = 1000
 /** A node counts as running for this long after a heartbeat. */
 const HEARD_MS = 3000
+/** The host counts as unreachable when no call has been answered for this long. */
+const UNREACHABLE_MS = 1000
 
 export class Heartbeats {
   /** What the host has last said. */
@@ -73,6 +75,8 @@ export class Heartbeats {
   #grantedMs = performance.now()
   #silence = { ms: 0, countedMs: performance.now(), of: '' }
   #isEager = false
+  /** The oldest call to the host since its last answer of any kind. */
+  #unanswered: { host: NodeId; sinceMs: number } | null = null
 
   constructor(parts: MirrorParts, options: HeartbeatOptions) {
     this.#parts = parts
@@ -98,6 +102,11 @@ export class Heartbeats {
   get silentMs(): number {
     this.#countSilence()
     return this.#silence.ms
+  }
+
+  /** Whether `nodeId` is the host, and does not even answer that its Postgres is away. */
+  isUnreachable(nodeId: NodeId): boolean {
+    return this.#unanswered?.host === nodeId && performance.now() - this.#unanswered.sinceMs > UNREACHABLE_MS
   }
 
   /** How long ago this node has last granted a lease, at least. */
@@ -132,9 +141,11 @@ export class Heartbeats {
       isWitness: this.#isWitness(),
       voter: this.#options.voter(),
     }
+    if (this.#unanswered?.host !== host) this.#unanswered = { host, sinceMs: performance.now() }
     // A call that fails counts as silence.
     const answer = await node.calls.call(host, HEARTBEAT, beat).catch(() => undefined)
     if (answer === undefined) return
+    if (this.#unanswered?.host === host) this.#unanswered = null
     const { current } = place
     this.#isEager =
       answer === null ? this.#silence.ms < PRIMARY_LEASE_MS : answer.leftMs === 0 && !this.#hasGranted(answer)

@@ -1,6 +1,7 @@
 /** This node's voter in the Raft group of the place. The addon runs openraft, and this file carries its messages. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import pLimit from 'p-limit'
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { NodeId } from '../../../shared/ids.ts'
 import type { VoterMessage, VoterStatus } from '../../../shared/native/consensus.ts'
@@ -20,10 +21,11 @@ const RETRY_MS = 5000
 export class OwnVoter {
   readonly #parts: MirrorParts
   #open: { id: VoterId; group: string } | null = null
-  #turn: Promise<unknown> = Promise.resolve()
+  readonly #inTurn = pLimit(1)
   #retryMs = 0
 
-  constructor(parts: MirrorParts) {
+  /** @param isUnreachable whether a node is known not to answer this one */
+  constructor(parts: MirrorParts, isUnreachable: (nodeId: NodeId) => boolean) {
     this.#parts = parts
     const { calls, native } = parts.node
     // Only the leader can do these, so a failure is no reason for a warning.
@@ -32,7 +34,12 @@ export class OwnVoter {
     }
     const inGroup = <T>(group: string, work: () => Promise<T>): Promise<T> =>
       this.#open?.group === group ? work().catch(asRefusal) : asRefusal(new Error('it has no voter of this group'))
-    calls.handle(MESSAGE, (text) => native.tellVoter(text).catch(asRefusal))
+    // A leader that can send but not receive would put off the next election with each message.
+    calls.handle(MESSAGE, (text, from) =>
+      isUnreachable(from)
+        ? asRefusal(new Error('the sender does not answer'))
+        : native.tellVoter(text).catch(asRefusal),
+    )
     calls.handle(SWAP, ({ group, expected, next }) => inGroup(group, () => native.swapGroupValue(expected, next)))
     calls.handle(SET_VOTERS, ({ group, voters }) => inGroup(group, () => native.setVoters(voters)))
   }
@@ -78,15 +85,15 @@ export class OwnVoter {
     })
   }
 
-  /** Sets the group's value to `next` if it is `expected`. Resolves with the value afterwards. @throws AdminError */
-  swap(expected: string, next: string): Promise<string> {
-    const { calls, cluster, nodeId } = this.#parts.node
+  /**
+   * Sets the group's value to `next` if it is `expected`. Resolves with the value afterwards.
+   * @param nodes those that answer. A call to a dead one would delay the failure until its timeout
+   * @throws AggregateError if none of them leads the group
+   */
+  swap(nodes: readonly NodeId[], expected: string, next: string): Promise<string> {
+    const { calls } = this.#parts.node
     const input = { group: this.group ?? '', expected, next }
-    return Promise.any([nodeId, ...cluster.nodeIds].map((one) => calls.call(one, SWAP, input))).catch(
-      (cause: unknown) => {
-        throw new AdminError('more than half of the voters must answer', 'Refused', { cause })
-      },
-    )
+    return Promise.any(nodes.map((one) => calls.call(one, SWAP, input)))
   }
 
   setVoters(leader: NodeId, voters: VoterId[]): Promise<void> {
@@ -119,11 +126,5 @@ export class OwnVoter {
       (answer) => native.voterAnswered(id, answer),
       () => native.voterAnswered(id, null),
     )
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const mine = this.#turn.then(work)
-    this.#turn = mine.catch(() => {}) // The caller gets the error, and the next work must still run.
-    return mine
   }
 }

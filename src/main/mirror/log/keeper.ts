@@ -151,13 +151,15 @@ export class Keeper {
     return names.filter((name) => this.#options.liveness.isLive(name)).length
   }
 
-  #setting({ roster, serverStart }: ServerState, names: string[]): StandbySetting {
+  #setting({ roster, serverStart, setting }: ServerState, names: string[]): StandbySetting {
     const { liveness, host } = this.#options
     if (names.length <= 1) return { quorum: host() === null ? this.#live(names) : 0, names }
     const leaving = this.stopping === null ? null : this.#name(this.stopping)
     const there = names.filter((name) => name !== leaving && liveness.awayMs(name) < AWAY_MS).length
     const least = leastQuorum(names.length, roster.server_start !== serverStart)
-    return { quorum: Math.max(least, Math.min(roster.wanted_quorum, there)), names }
+    // A new keeper has seen nobody away yet. It must not raise the quorum for the host that a failover has replaced.
+    const most = Math.max(parseSetting(setting)?.quorum ?? 0, this.#live(names))
+    return { quorum: Math.max(least, Math.min(roster.wanted_quorum, there, most)), names }
   }
 
   #nextChange(look: KeeperLook): Partial<Roster> | null {

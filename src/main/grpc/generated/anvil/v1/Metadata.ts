@@ -6,8 +6,8 @@ export interface Metadata {
   'global'?: (_anvil_v1_Database | null);
   'regional'?: (_anvil_v1_Database | null);
   /**
-   * What happens when the host of the embedded Postgres stops or is lost, as lines for people. Empty with one node, or
-   * with the operator's servers.
+   * What happens when the host of the database stops or is lost, as lines for people. Empty for the embedded Postgres of a
+   * single node, and for servers of the operator that are not mirrored.
    */
   'standbys'?: (string)[];
 }
@@ -16,8 +16,8 @@ export interface Metadata__Output {
   'global': (_anvil_v1_Database__Output | null);
   'regional': (_anvil_v1_Database__Output | null);
   /**
-   * What happens when the host of the embedded Postgres stops or is lost, as lines for people. Empty with one node, or
-   * with the operator's servers.
+   * What happens when the host of the database stops or is lost, as lines for people. Empty for the embedded Postgres of a
+   * single node, and for servers of the operator that are not mirrored.
    */
   'standbys': (string)[];
 }
