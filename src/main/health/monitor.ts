@@ -24,6 +24,8 @@ export interface HealthMonitorOptions extends RegionReaderOptions {
   isQuiet(): boolean
   /** Brings the facts up to date that other parts of the node only look at now and then. It does not fail. */
   refreshLive(): Promise<void>
+  /** Like `refreshLive`, for what needs no database. It does not fail. */
+  refreshInOutage?(): Promise<void>
 }
 
 export interface HealthNow {
@@ -120,6 +122,7 @@ export class HealthMonitor {
   /** Like `now`, but reads the database first, unless that is away or was read within `freshMs`. */
   async refresh(freshMs = FRESH_MS): Promise<HealthNow> {
     if (hasDatabase(this.#facts())) await waitAtMost(REFRESH_TIMEOUT_MS, this.#readAll(monotonicMs() - freshMs))
+    else await this.#options.refreshInOutage?.()
     return this.now()
   }
 

@@ -17,6 +17,7 @@ import { STANDBY } from '../postgres/embedded/settings.ts'
 import { recoveryKey } from '../secrets/recovery-kit.ts'
 import type { BackgroundTask } from '../tasks/background.ts'
 import { MAX_RATE_KBPS, withBaseBackup } from './backups/base-backup.ts'
+import { clusterServer, identityOf } from './backups/cluster-backups.ts'
 import { DamagedWal } from './backups/damaged-wal.ts'
 import { loneCoverage } from './backups/lone-backups.ts'
 import { metadataBackups, type BackupServer, type MetadataBackups } from './backups/metadata-backups.ts'
@@ -26,13 +27,11 @@ import type { MirrorHost } from './host.ts'
 import type { ClusterPlan } from './log/keeper.ts'
 import type { MirrorLogs } from './log/logs.ts'
 import { loneLog, type LoneLog } from './log/lone-log.ts'
-import { lacksHolders } from './log/protection.ts'
 import { hostsWithoutSsds, mirrorSize } from './log/quorum.ts'
 import { caughtUp } from './log/receiver.ts'
 import { setsOf } from './log/roster.ts'
 import { readRoster } from './log/roster-table.ts'
 import { loginOf } from './log/server-facts.ts'
-import type { ServerWatch } from './log/server-watch.ts'
 import { isHeldSinceConversion } from './log/timelines.ts'
 import type { DatabasePlace } from './place/database-place.ts'
 import type { StandbyReport, Standbys } from './standby/standbys.ts'
@@ -212,6 +211,11 @@ export class MetadataMirror {
     const freshMs = FRESH_MS[state === null ? 'unmirrored' : 'mirrored']
     const isStale = logs.isWatching && failure === '' && performance.now() - lookedMs > freshMs
     await Promise.all([isStale ? logs.look() : null, standbys.refresh()])
+  }
+
+  /** Asks which hosts have a standby of the operator's server. */
+  async refreshRestoreHosts(): Promise<void> {
+    if (this.#options.place.host === null) await this.#options.standbys.refresh()
   }
 
   /** Where the regional database runs, and its standbys. null if it can have none. */
@@ -453,7 +457,7 @@ export class MetadataMirror {
     const { node, place, logs } = this.#options
     const { regional } = logs
     if (!this.#isOn() || (logs.isWatching && (!regional.isKeeper || logs.obstacle !== ''))) return []
-    if (!this.#isAlone()) return logs.mirrored.flatMap((watch) => this.#clusterServer(watch))
+    if (!this.#isAlone()) return logs.mirrored.flatMap((watch) => clusterServer(this.#options, watch))
     const status = regional.receiver.status()
     // The node is starting, and does not know yet how much of the WAL the drives hold.
     if (status === null || status.timeline === 0) return []
@@ -466,35 +470,10 @@ export class MetadataMirror {
     }
     return [
       {
-        ...(regional.state === null ? this.#embedded! : this.#identityOf(regional)),
+        ...(regional.state === null ? this.#embedded! : identityOf(this.#options, regional)),
         ...loneCoverage(state),
         withBackup: (work) => withBaseBackup(place.servers.regional, MAX_RATE_KBPS, work),
       },
     ]
-  }
-
-  #clusterServer(watch: ServerWatch): BackupServer[] {
-    const state = watch.state!
-    const isLive = watch.isLive.bind(watch)
-    // A backup is of no use without the log from its start on.
-    if (!state.roster.members.some(isLive) || state.roster.invited.length > 0) return []
-    if (watch.seenObstacle !== '') return []
-    return [
-      {
-        ...this.#identityOf(watch),
-        copies: state.roster.drives_per_host,
-        end: { timeline: state.timeline, position: state.flushed },
-        lack: (newest) =>
-          lacksHolders(state, isLive, newest) ? 'other hosts hold the log since the newest one' : null,
-        withBackup: (work) => withBaseBackup(watch.server, MAX_RATE_KBPS, work),
-      },
-    ]
-  }
-
-  #identityOf({ log, side, state, facts }: ServerWatch): Pick<BackupServer, 'origin' | 'systemId'> {
-    const { place, logs } = this.#options
-    const { systemId, user, locales } = facts!
-    const own = place.host === null ? { user, locales, databases: logs.databases } : null
-    return { systemId, origin: { log, holds: logs.isOneServer ? 'both' : side, epoch: state!.roster.epoch, own } }
   }
 }

@@ -1,6 +1,9 @@
 /** One node mirrors the operator's servers through what operators do to them, and then restores them. */
 // @set safety
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { withClient } from '../../../src/main/postgres/connection.ts'
 import { clusterStatus, JoinedCluster } from '../../support/joined-cluster.ts'
@@ -92,7 +95,7 @@ test('two copies of one server are mirrored apart, through a new certificate, an
   assert.deepEqual(await node.sql('SELECT FROM pg_publication'), [])
 })
 
-test('a standby outlives restarts, and becomes the embedded Postgres despite other names and locales', async (t) => {
+test('a standby is rebuilt after damage or a snapshot, and becomes the embedded Postgres despite its names and locale', async (t) => {
   const server = await startComposePostgres('postgres', { access: 'hostssl all,replication store all scram-sha-256\n' })
   t.after(() => server.stop())
   for (const name of ['Shared', 'Objects']) {
@@ -116,6 +119,39 @@ test('a standby outlives restarts, and becomes the embedded Postgres despite oth
     detail: () => node.logTail(),
   })
   await untilShown(node, MIRRORED)
+
+  const [{ path }] = await withClient(
+    { ...server.config, database: 'Objects' },
+    async (client) => (await client.query(`SELECT pg_relation_filepath('words') AS path`)).rows,
+  )
+  const table = join(node.stateDir, 'postgres/standby', path)
+  const builds = () => node.log().split('"isCopied":true').length
+  const isRebuiltAfter = async (change: () => unknown) => {
+    await node.stop()
+    const before = builds()
+    await change()
+    await node.start()
+    await until('the standby is built anew', () => builds() > before, {
+      timeoutMs: 120_000,
+      detail: () => node.logTail(),
+    })
+    await cluster.untilStandbys(1)
+  }
+  await isRebuiltAfter(() => writeFileSync(table, readFileSync(table).fill(7, 8000)))
+  let putServerBack!: () => Promise<void>
+  await isRebuiltAfter(async () => {
+    truncateSync(table)
+    putServerBack = await server.snapshot()
+    for (const drive of node.drives) execFileSync('cp', ['-a', drive, `${drive}.snapshot`])
+  })
+  await isRebuiltAfter(async () => {
+    await putServerBack()
+    for (const drive of node.drives) {
+      rmSync(drive, { recursive: true })
+      renameSync(`${drive}.snapshot`, drive)
+    }
+  })
+
   await cluster.write(node)
   await node.stop()
   await server.kill9()

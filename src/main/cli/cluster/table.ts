@@ -128,7 +128,10 @@ const speedText = (leftBytes: number, bytesPerSecond: number, atMost = ''): stri
     : `, ${formatBytes(bytesPerSecond)}/s, ${atMost}${formatAge((leftBytes / bytesPerSecond) * 1000)} left`
 const waitsText = (waitsFor: string): string => (waitsFor === '' ? '' : `; waits for ${waitsFor}`)
 
-function drainLines({ nodes, rebalancing, repair, moveRate, rateWindows }: ClusterStatus__Output): string[] {
+function drainLines(status: ClusterStatus__Output): string[] {
+  // Without the database, no data moves, and the last speeds would promise an end.
+  if (isLastKnown(status)) return []
+  const { nodes, rebalancing, repair, moveRate, rateWindows } = status
   const lines = nodes.flatMap((node) => {
     const drives = node.drives.filter(({ state }) => state !== 'lost')
     if (drives.length > 0 && drives.every(({ drain }) => drain?.empty === true))

@@ -25,19 +25,23 @@ const TAR_DATA = 0x64
 /**
  * Starts a base backup, and passes it to `work`.
  * @param maxRateKbps limits how fast the backup reads, so that it does not slow down requests
+ * @param isDiscarded whether the server only verifies the checksum of each page, and sends no file
  * @throws the errors of `work` and of the server
  */
 export async function withBaseBackup<T>(
   config: ClientConfig,
   maxRateKbps: number,
   work: (backup: BaseBackup) => Promise<T>,
+  { isDiscarded = false } = {},
 ): Promise<T> {
   const client = new DatabaseClient({ ...config, replication: 'true' } as ClientConfig)
   await client.connect()
   try {
+    const target = isDiscarded ? 'blackhole' : 'client'
     const query = client.query(
       new BaseBackupQuery(
-        `BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, WAIT false, MANIFEST 'no', MAX_RATE ${maxRateKbps})`,
+        `BASE_BACKUP (LABEL 'anvil', CHECKPOINT 'fast', WAL false, WAIT false, MANIFEST 'no', ` +
+          `TARGET '${target}', MAX_RATE ${maxRateKbps})`,
       ),
     )
     return await work({ start: await query.start, tar: query.tar, end: query.end })

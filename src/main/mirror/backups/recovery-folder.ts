@@ -51,8 +51,7 @@ export function writeSegments(
   for (let done = 0; done < bytes.length;) {
     const offset = (position + done) % WAL_SEGMENT_BYTES
     const start = position + done - offset
-    const name = [timelineOf(start), Math.floor(start / 2 ** 32), (start % 2 ** 32) / WAL_SEGMENT_BYTES].map(hex)
-    const file = server.open(`pg_wal/${name.join('')}`)
+    const file = server.open(`pg_wal/${segmentName(timelineOf(start), start)}`)
     try {
       // Postgres requires the full size.
       ftruncateSync(file, WAL_SEGMENT_BYTES)
@@ -62,6 +61,10 @@ export function writeSegments(
     }
   }
 }
+
+/** The name of the file with this position of the log. */
+export const segmentName = (timeline: number, position: number): string =>
+  [timeline, position / 2 ** 32, (position % 2 ** 32) / WAL_SEGMENT_BYTES].map((word) => hex(Math.floor(word))).join('')
 
 export const historyFile = (timeline: number): string => `pg_wal/${hex(timeline)}.history`
 

@@ -45,9 +45,10 @@ export async function installPendingDatabase(stateDir: string): Promise<void> {
   if (folder !== null) await installDatabase(stateDir, folder)
 }
 
-/** Removes the databases of places that were never stored. */
-export function removeIncoming(stateDir: string): void {
+/** Removes the databases of places that were never stored. With `afterEpoch`, only those of later restores. */
+export function removeIncoming(stateDir: string, afterEpoch = -1): void {
   const { home } = postgresLayout(stateDir)
   const names = existsSync(home) ? readdirSync(home).filter((name) => name.startsWith(PREFIX)) : []
-  for (const name of names) rmSync(join(home, name), { recursive: true })
+  for (const name of names)
+    if (Number.parseInt(name.slice(PREFIX.length), 10) > afterEpoch) rmSync(join(home, name), { recursive: true })
 }

@@ -16,6 +16,7 @@ import { removeUnfinishedFolders } from '../../postgres/embedded/unfinished-fold
 import { originOf, type StoredBackup } from '../backups/stored-backups.ts'
 import type { MirrorParts } from '../host.ts'
 import { receiverName } from '../log/quorum.ts'
+import { removeIncoming } from '../place/incoming.ts'
 import { DATABASE_MARK, wasSettled } from '../place/settled.ts'
 import { switchOver, type PrimaryFence } from '../place/switchover.ts'
 import type { RestoreStandby } from '../standby/restore-standby.ts'
@@ -147,6 +148,7 @@ async function restoreLocked(
   rmSync(unreadableFile, { force: true }) // An earlier restore may have left this file.
   const beganMs = Date.now()
   await removeUnfinishedFolders(postgresLayout(stateDir))
+  removeIncoming(stateDir, hosts.place.epoch)
   const warn = (line: string): void => void progress.warnings.push(line)
   const options: MatchOptions = {
     stateDir,
@@ -173,7 +175,12 @@ async function restoreLocked(
       if (request.dataFolders === null) await requireFitsEmbedded(servers, node.config.region)
       return servers
     },
-    promote: (servers) => promote(context, request, options, { servers, missing, scratch }),
+    promote: (servers) =>
+      promote(context, request, options, { servers, missing, scratch }).catch((error: unknown) => {
+        if (servers.regional.standby !== undefined)
+          warn('the standby of this host is used up. Run the restore again: it then unpacks a backup')
+        throw error
+      }),
   })
   await written.install()
   // The next restore on this host must not take the same stop for the operator's wish again.
@@ -243,7 +250,8 @@ const isOnDrives = ({ blobs }: StoredBackup, drives: readonly string[]): boolean
   blobs.every(({ group }) => group.members.filter((driveId) => drives.includes(driveId)).length >= group.k)
 
 /** @param host null if the result is for the operator's servers */
-function nextPlace({ term: _, ...before }: Place, { regional, global }: RecoveredServers, host: NodeId | null): Place {
+function nextPlace(replaced: Place, { regional, global }: RecoveredServers, host: NodeId | null): Place {
+  const { term: _, ...before } = replaced
   const own = [regional, global].flatMap((one) => (one && originOf(one.backup).own ? originOf(one.backup).log : []))
   return {
     ...before,

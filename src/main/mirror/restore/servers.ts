@@ -74,7 +74,8 @@ async function fromStandby(
   if (until !== null || backup === undefined || hosts.place.host !== null) return null
   progress.now = 'the standby applies the rest of the log'
   const standby = await context.standby.lend()
-  if (standby?.isOf(backup) !== true) return null
+  if (standby?.isOf(backup) !== true || standby.isDamaged) return null
+  await standby.requireHistoryOf((from) => hosts.readLog(from))
   const { log, timeline } = standby.origin
   await applyRest(context.node, standby, { log, ends: hosts.endsOf(log), place: hosts.place })
   if ((await standby.replayed()) < backup.end.position) throw new AdminError('it ends before the newest backup')

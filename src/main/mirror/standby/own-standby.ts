@@ -25,6 +25,7 @@ export const FOLLOW = callKind<FollowRequest, StandbyState>('standby/follow', 20
 
 /** A standby is removed when the database has worked for this long, and its host has not asked for it. */
 export const UNWANTED_MS = 60_000
+export const DAMAGED = 'the standby has a damaged page, so it is built anew'
 const CHECK_MS = 1000
 /** Each attempt may copy the whole database. */
 export const RETRY_PAUSES: Pauses = { firstMs: 2000, longestMs: 600_000 }
@@ -154,9 +155,11 @@ export class OwnStandby {
     if (!news.isWorking()) this.want(UNWANTED_MS)
     const { stateDir } = node.config
     const isFull = (this.#server !== null || this.#queued > 0) && this.#isDiskFull()
-    if (!isFull && performance.now() < this.#wantedUntilMs) return
-    const reason = isFull ? `the disk of ${stateDir} is nearly full` : 'it is not needed any more'
-    if (isFull) this.#failed(reason)
+    if (news.isWorking()) this.#server?.verify(node.config.replayCheckMs, node.logger)
+    const fault = isFull ? `the disk of ${stateDir} is nearly full` : this.#server?.isDamaged === true ? DAMAGED : ''
+    if (fault === '' && performance.now() < this.#wantedUntilMs) return
+    const reason = fault || 'it is not needed any more'
+    if (fault !== '') this.#failed(fault)
     else this.#failure = null
     this.#wantedUntilMs = null
     this.#cancel.abort(new AdminError(reason))

@@ -2,7 +2,6 @@
  * A standby of the operator's regional server. It begins with a backup of the mirror, and replays the mirror's log. So it
  * is a restore that has not ended, and the server knows nothing of it.
  */
-import { existsSync } from 'node:fs'
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
@@ -11,16 +10,18 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import type { LogPlace } from '../../../shared/native/wal.ts'
 import { withClient } from '../../postgres/connection.ts'
 import { limitsOfPrimary } from '../../postgres/embedded/data-folder.ts'
-import { writeLog } from '../backups/recovery-folder.ts'
+import { segmentName, writeLog } from '../backups/recovery-folder.ts'
 import { originOf, readStoredBackup, type StoredBackup } from '../backups/stored-backups.ts'
 import type { MirrorHost } from '../host.ts'
 import {
   forgetStopped,
+  hasAllFiles,
+  hasLogBytes,
   higherLimits,
   readStopped,
   removeStandby,
   requireRoom,
-  standbyFolder,
+  tailBefore,
   type Limits,
   type StandbyOrigin,
 } from './standby-folder.ts'
@@ -72,7 +73,7 @@ export class ReplayingStandby extends StandbyServer {
   /** Starts the standby that was stopped cleanly in this state folder. Returns null if there is none. @throws Error */
   static async resume(stateDir: string, signal: AbortSignal): Promise<ReplayingStandby | null> {
     const stopped = readStopped(stateDir)
-    if (stopped?.origin === undefined || !existsSync(standbyFolder(stateDir))) return null
+    if (stopped?.origin === undefined || !hasAllFiles(stateDir, stopped)) return null
     forgetStopped(stateDir)
     const standby = new ReplayingStandby(stateDir, stopped.origin)
     return standby.#removedOnFailure(async () => {
@@ -84,6 +85,23 @@ export class ReplayingStandby extends StandbyServer {
   /** Whether the standby replays the same log as a restore from this backup would. */
   isOf(backup: StoredBackup): boolean {
     return backup.defect === undefined && isDeepStrictEqual(this.origin, standbyOriginOf(backup))
+  }
+
+  /**
+   * The server and the drives may have been put back from a snapshot while the standby was stopped.
+   * @throws AdminError unless the mirror has the last bytes that the standby has applied
+   */
+  async requireHistoryOf(read: (from: LogPlace) => Promise<Buffer>): Promise<void> {
+    const { log, timeline } = this.origin
+    const { position, length } = tailBefore(await this.replayed())
+    let bytes = Buffer.alloc(0)
+    while (bytes.length < length) {
+      const more = await read({ log, timeline, position: position + bytes.length })
+      if (more.length === 0) break
+      bytes = Buffer.concat([bytes, more.subarray(0, length - bytes.length)])
+    }
+    if (bytes.length < length || !(await hasLogBytes(this.stateDir, segmentName(timeline, position), position, bytes)))
+      throw new AdminError('the mirror does not have the log that the standby has applied')
   }
 
   protected get connection(): ClientConfig {

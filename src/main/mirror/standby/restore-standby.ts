@@ -12,9 +12,9 @@ import { newestOf, type StoredBackup } from '../backups/stored-backups.ts'
 import type { MirrorParts } from '../host.ts'
 import { READ_LOG } from '../log/host-logs.ts'
 import { whyNotConvertible } from '../restore/conversion.ts'
-import { RETRY_PAUSES, UNWANTED_MS } from './own-standby.ts'
+import { DAMAGED, RETRY_PAUSES, UNWANTED_MS } from './own-standby.ts'
 import { ReplayingStandby } from './replaying-standby.ts'
-import { removeStandby, requireRoom } from './standby-folder.ts'
+import { readStopped, removeStandby, requireRoom } from './standby-folder.ts'
 import { LAG_BYTES, type StandbyReport } from './standbys.ts'
 
 interface State {
@@ -49,7 +49,7 @@ export class RestoreStandby {
 
   constructor(parts: MirrorParts) {
     this.#parts = parts
-    parts.node.calls.handle(STATE, () => this.#state)
+    parts.node.calls.handle(STATE, () => this.#ownState())
   }
 
   /** Call it when the node can read the drives of its peers. */
@@ -62,7 +62,8 @@ export class RestoreStandby {
     this.#stopping.abort()
     this.#cancelRound.abort()
     await this.#round
-    await this.#forget()?.stop()
+    // A restore may be moving the folder. The server then ends with this process.
+    if (!this.#isLent || this.#server?.isPromoted !== true) await this.#forget()?.stop()
   }
 
   async refresh(): Promise<void> {
@@ -89,6 +90,14 @@ export class RestoreStandby {
   async takeBack(): Promise<void> {
     if (this.#server?.isPromoted === true) await this.#remove()
     this.#isLent = false
+  }
+
+  /** While the database is away, a node starts no standby. But a restore starts the one that was stopped. */
+  #ownState(): State {
+    const { node, logs } = this.#parts
+    const isKept =
+      this.#server === null && logs.obstacle !== '' && readStopped(node.config.stateDir)?.origin !== undefined
+    return isKept ? { isReady: true, problem: '' } : this.#state
   }
 
   async #run(): Promise<void> {
@@ -126,6 +135,9 @@ export class RestoreStandby {
     const isOnHold = this.#isLent || logs.obstacle !== ''
     const isChosen = regional.state?.roster.members.slice(0, node.config.standbys).includes(node.nodeId) === true
     if (isChosen || isOnHold) this.#wantedMs = performance.now()
+    if (!this.#isLent && this.#server?.isDamaged === true) throw new AdminError(DAMAGED)
+    // This fails if the standby has ended.
+    if (isOnHold && !this.#isLent) await this.#server?.replayed()
     if (isOnHold) return false
     const newest = regional.state === null ? undefined : newestOf(regional.backups, regional.log)
     const isUsable = newest?.start.timeline === regional.state?.timeline && newest?.defect === undefined
@@ -143,6 +155,8 @@ export class RestoreStandby {
     // A restore that begins now waits for a standby that is being resumed, but not for a new one.
     const resumed = await ReplayingStandby.resume(node.config.stateDir, this.#stopping.signal)
     this.#server = resumed ?? (await ReplayingStandby.build(node, newest, (from) => this.#read(from), signal))
+    if (resumed !== null) resumed.verifiedMs = Number.NEGATIVE_INFINITY
+    await resumed?.requireHistoryOf((from) => this.#read(from))
     this.#whyNotConvertible = await whyNotConvertible(this.#server)
     node.logger.info({ isCopied: resumed === null }, 'this node keeps a standby of the database')
   }
@@ -153,6 +167,7 @@ export class RestoreStandby {
     const { flushed } = logs.regional.state!
     const { log, timeline } = server.origin
     requireRoom(node.config.stateDir, 0)
+    server.verify(node.config.replayCheckMs, node.logger)
     if (this.#position >= flushed) return false
     const limit = (this.#position || (await server.replayed())) + LAG_BYTES
     const read = (position: number): Promise<Buffer> =>

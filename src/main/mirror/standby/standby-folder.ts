@@ -28,6 +28,8 @@ export interface StoppedStandby {
   limits: Limits
   /** Whether the folder was the database, until this node handed that over at its stop. */
   wasPrimary: boolean
+  /** The size of the files of all tables. Earlier versions do not store it. */
+  tableBytes?: number
   /** Only the standby of an operator's server has it. */
   origin?: StandbyOrigin
 }
@@ -61,7 +63,13 @@ export function readStopped(stateDir: string): StoppedStandby | null {
 }
 
 export const writeStopped = (stateDir: string, stopped: StoppedStandby): void =>
-  writeStateFile(fileOf(stateDir), stopped)
+  writeStateFile(fileOf(stateDir), { ...stopped, tableBytes: tableBytesOf(stateDir) })
+
+/** Postgres' checksums show no file that was cut short or deleted while the server was stopped. */
+export const hasAllFiles = (stateDir: string, { tableBytes }: StoppedStandby): boolean =>
+  tableBytes === undefined || tableBytes === tableBytesOf(stateDir)
+
+const tableBytesOf = (stateDir: string): number => bytesIn(join(standbyFolder(stateDir), 'base'))
 
 export const forgetStopped = (stateDir: string): void => rmSync(fileOf(stateDir), { force: true })
 
@@ -94,24 +102,39 @@ export async function keepAsStandby(stateDir: string, stopped: StoppedStandby): 
 export const wasDatabaseMovedAway = (stateDir: string): boolean =>
   readStopped(stateDir)?.wasPrimary === true && !existsSync(standbyFolder(stateDir))
 
-/** Whether the primary still has the log from `position` on, and has the same bytes before it as the folder. */
-export async function continuesFrom(stateDir: string, primary: ClientBase, position: number): Promise<boolean> {
+/** The last part of the log before `position` that is in one segment. */
+export function tailBefore(position: number): { position: number; length: number } {
   const length = Math.min(COMPARED_BYTES, ((position - 1) % WAL_SEGMENT_BYTES) + 1)
-  const offset = (position - length) % WAL_SEGMENT_BYTES
-  const { rows } = await primary.query<{ name: string; bytes: Buffer | null }>(
-    `SELECT name, pg_read_binary_file('pg_wal/' || name, $2, $3, true) AS bytes
-     FROM pg_walfile_name('0/0'::pg_lsn + ($1::numeric - 1)) AS name`,
-    [position, offset, length],
-  )
-  const { name, bytes } = rows[0]!
+  return { position: position - length, length }
+}
+
+/** Whether the folder's log has these bytes at `position`. @param segment the name of their file */
+export async function hasLogBytes(
+  stateDir: string,
+  segment: string,
+  position: number,
+  bytes: Buffer,
+): Promise<boolean> {
   try {
-    await using file = await open(join(standbyFolder(stateDir), 'pg_wal', name))
-    const { buffer } = await file.read(Buffer.alloc(length), 0, length, offset)
-    return bytes?.equals(buffer) === true
+    await using file = await open(join(standbyFolder(stateDir), 'pg_wal', segment))
+    const { buffer } = await file.read(Buffer.alloc(bytes.length), 0, bytes.length, position % WAL_SEGMENT_BYTES)
+    return bytes.equals(buffer)
   } catch (error) {
     if (hasCode(error, 'ENOENT')) return false
     throw error
   }
+}
+
+/** Whether the primary still has the log from `position` on, and has the same bytes before it as the folder. */
+export async function continuesFrom(stateDir: string, primary: ClientBase, position: number): Promise<boolean> {
+  const tail = tailBefore(position)
+  const { rows } = await primary.query<{ name: string; bytes: Buffer | null }>(
+    `SELECT name, pg_read_binary_file('pg_wal/' || name, $2, $3, true) AS bytes
+     FROM pg_walfile_name('0/0'::pg_lsn + ($1::numeric - 1)) AS name`,
+    [position, tail.position % WAL_SEGMENT_BYTES, tail.length],
+  )
+  const { name, bytes } = rows[0]!
+  return bytes?.length === tail.length && hasLogBytes(stateDir, name, tail.position, bytes)
 }
 
 /** How much more a standby may write to the disk of the state folder. It is negative if the disk is too full already. */
@@ -130,9 +153,12 @@ export function requireRoom(stateDir: string, bytes: number): void {
 /** A restore needs room for the database. Removes the standby if the disk cannot hold both. */
 export async function makeRoomForRestore(stateDir: string): Promise<void> {
   const folder = standbyFolder(stateDir)
-  if (!existsSync(folder)) return
-  const sizes = readdirSync(folder, { recursive: true, encoding: 'utf8' }).map(
-    (name) => statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0,
-  )
-  if (roomBytes(stateDir) < sizes.reduce((sum, size) => sum + size, 0)) await removeStandby(stateDir)
+  if (existsSync(folder) && roomBytes(stateDir) < bytesIn(folder)) await removeStandby(stateDir)
+}
+
+function bytesIn(folder: string): number {
+  if (!existsSync(folder)) return 0
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .map((name) => statSync(join(folder, name), { throwIfNoEntry: false }))
+    .reduce((sum, found) => sum + (found?.isFile() === true ? found.size : 0), 0)
 }

@@ -4,9 +4,11 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientBase, ClientConfig } from 'pg'
 import { AdminError } from '../../../shared/admin-error.ts'
+import type { Logger } from '../../../shared/logger.ts'
 import type { Fork } from '../../config/metadata-place.ts'
-import { withClient } from '../../postgres/connection.ts'
+import { sqlState, withClient } from '../../postgres/connection.ts'
 import { ScratchServer } from '../../postgres/embedded/scratch-server.ts'
+import { withBaseBackup } from '../backups/base-backup.ts'
 import { historyFile, reserveTimelines, writeSegments } from '../backups/recovery-folder.ts'
 import { lastForkIn } from '../log/timelines.ts'
 import { RecordScanner } from './record-scanner.ts'
@@ -17,6 +19,8 @@ export const START_MS = 1_800_000
 /** A standby that gets no further for this long has failed. */
 const STALL_MS = 30_000
 const QUERY_MS = 15_000
+const VERIFY_KBPS = 64 * 1024
+const DATA_CORRUPTED = 'XX001'
 
 export abstract class StandbyServer {
   readonly postgres: ScratchServer
@@ -24,13 +28,17 @@ export abstract class StandbyServer {
   timeline: number
   /** Set when a promotion begins. The server can follow no primary afterwards. */
   isPromoted = false
-  readonly #stateDir: string
+  /** Whether `verify` has found a page with a wrong checksum. */
+  isDamaged = false
+  /** When the last `verify` has ended, or the server was built. Infinity while one runs. */
+  verifiedMs = performance.now()
+  protected readonly stateDir: string
   /** If this process exits without `stop`, the server ends at once. */
   readonly #onExit = (): void => this.postgres.quit()
 
   protected constructor(stateDir: string, timeline: number) {
     this.timeline = timeline
-    this.#stateDir = stateDir
+    this.stateDir = stateDir
     this.postgres = new ScratchServer(stateDir, STANDBY_FOLDER)
     process.on('exit', this.#onExit)
   }
@@ -109,6 +117,21 @@ export abstract class StandbyServer {
     return Number((await this.query<{ at: string }>(`SELECT pg_last_wal_replay_lsn() - '0/0' AS at`))[0]!.at)
   }
 
+  /**
+   * Reads all pages in the background, if the last time is `periodMs` ago. A replay reads only the pages that it changes,
+   * so other damage would show only after a promotion. With 0, nothing is read.
+   */
+  verify(periodMs: number, logger: Logger): void {
+    if (periodMs === 0 || performance.now() - this.verifiedMs < periodMs) return
+    this.verifiedMs = Number.POSITIVE_INFINITY
+    withBaseBackup(this.connection, VERIFY_KBPS, ({ end }) => end, { isDiscarded: true })
+      .catch((error: unknown) => {
+        this.isDamaged = sqlState(error) === DATA_CORRUPTED
+        logger.info({ reason: (error as Error).message }, 'the pages of the standby were not verified')
+      })
+      .finally(() => (this.verifiedMs = performance.now()))
+  }
+
   /** Writes the changed pages, so that a shutdown is short. */
   async checkpoint(): Promise<void> {
     await this.query('CHECKPOINT', START_MS)
@@ -117,10 +140,10 @@ export abstract class StandbyServer {
   /** Shuts the server down, so that a later start can go on with its folder. If that fails, the folder is removed. */
   async stop(): Promise<void> {
     try {
-      if (this.isPromoted) return await this.remove()
+      if (this.isPromoted || this.isDamaged) return await this.remove()
       const position = await this.replayed()
       await this.postgres.stop()
-      writeStopped(this.#stateDir, { position, wasPrimary: false, ...(await this.stopped()) })
+      writeStopped(this.stateDir, { position, wasPrimary: false, ...(await this.stopped()) })
     } catch (error) {
       await this.remove()
       throw error

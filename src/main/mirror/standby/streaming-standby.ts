@@ -16,6 +16,7 @@ import { removeIncoming } from '../place/incoming.ts'
 import {
   continuesFrom,
   forgetStopped,
+  hasAllFiles,
   higherLimits,
   readStopped,
   removeStandby,
@@ -70,7 +71,7 @@ export class StreamingStandby extends StandbyServer {
       removeIncoming(stateDir)
       const stopped = readStopped(stateDir)
       forgetStopped(stateDir)
-      const isUsable = stopped !== null && stopped.origin === undefined
+      const isUsable = stopped !== null && stopped.origin === undefined && hasAllFiles(stateDir, stopped)
       const kept = isUsable && (await continuesFrom(stateDir, primary, stopped.position)) ? stopped : null
       if (kept === null) await removeStandby(stateDir)
       if (kept === null) requireRoom(stateDir, await neededBytes(primary))

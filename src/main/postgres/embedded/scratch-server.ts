@@ -123,7 +123,7 @@ export class ScratchServer {
     if (existsSync(join(this.folder, AUTO_CONF))) renameSync(join(this.folder, AUTO_CONF), join(own, 'altered'))
     this.write(join(OWN, 'postgresql.conf'), postgresqlConf(hostResources(this.folder), 10))
     // Only this account and root can enter the folder of the socket.
-    this.write(join(OWN, 'pg_hba.conf'), 'local all all trust\n')
+    this.write(join(OWN, 'pg_hba.conf'), 'local all all trust\nlocal replication all trust\n')
     this.write(join(OWN, 'pg_ident.conf'), '')
     const plain = C_LOCALES.find((path) => existsSync(path))
     const others = [...new Set(locales)].filter((name) => name !== '' && name === basename(name))
