@@ -43,7 +43,8 @@ export const listObjectVersions: Operation = {
             versionAfter,
             limit,
           })
-    const last = page.entries.at(-1)
+    const entries = page.truncated ? withUsableMarker(page.entries) : page.entries
+    const last = entries.at(-1)
     const next =
       !page.truncated || last === undefined
         ? ''
@@ -51,7 +52,7 @@ export const listObjectVersions: Operation = {
           ? element('NextKeyMarker', encode(last.prefix))
           : element('NextKeyMarker', encode(last.key)) + element('NextVersionIdMarker', versionText(last.versionId))
     const owner = ownerXml(call)
-    const metadata = await listedMetadata(call, page.entries)
+    const metadata = await listedMetadata(call, entries)
     return xmlAnswer(
       s3Document(
         'ListVersionsResult',
@@ -64,7 +65,7 @@ export const listObjectVersions: Operation = {
           (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
           element('EncodingType', encodingType) +
           element('IsTruncated', page.truncated) +
-          (await mapInSlices(page.entries, (entry) => entryXml(entry, encode, owner, metadata?.get(entry)))).join(''),
+          (await mapInSlices(entries, (entry) => entryXml(entry, encode, owner, metadata?.get(entry)))).join(''),
       ),
     )
   }),
@@ -91,4 +92,14 @@ function entryXml(entry: VersionEntry, encode: (text: string) => string, owner: 
       owner +
       metadata,
   )
+}
+
+/**
+ * Leaves a noncurrent version `null` at the end of a page to the next one. If the client deleted it, its id would not
+ * say where the listing goes on.
+ */
+function withUsableMarker(entries: VersionPage['entries']): VersionPage['entries'] {
+  const last = entries.at(-1)
+  const isUnusable = last !== undefined && last.kind !== 'prefix' && last.versionId === null && !last.isLatest
+  return isUnusable && entries.length > 1 ? entries.slice(0, -1) : entries
 }

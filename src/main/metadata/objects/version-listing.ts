@@ -23,6 +23,9 @@ const SKIP_BELOW = 0.25
  * Versions of a key are sorted by `sequence`. Current versions have no such column, and get this value to sort first.
  */
 const CURRENT = -(2 ** 53)
+/** An id has a time only if that is after this moment, and so close to the time of its version. */
+const FIRST_ID_MS = Date.UTC(2025, 0, 1)
+const ID_SKEW_MS = 3_600_000
 
 type Row = [
   key: string,
@@ -90,10 +93,7 @@ export async function listVersions(pool: Pool, request: VersionListRequest): Pro
 
 const placeOf = (key: string | null): Place | null => (key === null ? null : { key, sequence: CURRENT })
 
-/**
- * Returns where the page begins if the request continues after a version. If that version was deleted, the page begins
- * with the newest version of its key. That supports clients that delete each page before they ask for the next.
- */
+/** Returns where the page begins if the request continues after a version. */
 async function placeAfter(
   pool: Pool,
   { bucketId, prefix, delimiter, keyAfter, versionAfter }: VersionListRequest,
@@ -106,7 +106,28 @@ async function placeAfter(
     `SELECT ${CURRENT}::int8 FROM objects WHERE ${named} UNION ALL SELECT sequence FROM object_versions WHERE ${named}`,
     versionAfter === null ? [bucketId, keyAfter] : [bucketId, keyAfter, versionAfter],
   )
-  return { key: keyAfter, sequence: row === undefined ? CURRENT : row[0] + 1 }
+  if (row !== undefined) return { key: keyAfter, sequence: row[0] + 1 }
+  return { key: keyAfter, sequence: await sequenceAfterDeleted(pool, bucketId, keyAfter, versionAfter) }
+}
+
+/**
+ * Finds the position of a deleted version by the time in its id: behind the leading versions that are newer. The id
+ * `null` and those of imported versions have no time, so the listing then goes on with the newest version of the key.
+ */
+async function sequenceAfterDeleted(pool: Pool, bucketId: number, key: string, id: VersionId | null): Promise<number> {
+  const madeMs = id?.[12] === '7' ? Number.parseInt(id.slice(0, 12), 16) : 0
+  if (madeMs < FIRST_ID_MS) return CURRENT
+  // A version is committed a little after its id is made. So ids are compared with ids, where they have a time.
+  const idMs = `('x' || encode(substr(uuid_send(version_id), 1, 6), 'hex'))::bit(48)::int8`
+  const isOlder = `CASE WHEN abs(${idMs} - modified_ms) < ${ID_SKEW_MS} THEN ${idMs} ELSE modified_ms END <= $3`
+  const ofKey = 'bucket_id = $1 AND key = $2'
+  const [row] = await pool.query<[isCurrentOlder: boolean | null, newest: number | null, firstOlder: number | null]>(
+    `SELECT (SELECT ${isOlder} FROM objects WHERE ${ofKey}), (SELECT min(sequence) FROM object_versions WHERE ${ofKey}),
+       (SELECT sequence FROM object_versions WHERE ${ofKey} AND ${isOlder} ORDER BY sequence LIMIT 1)`,
+    [bucketId, key, madeMs],
+  )
+  const [isCurrentOlder, newest, firstOlder] = row!
+  return (isCurrentOlder ?? firstOlder === newest) ? CURRENT : (firstOlder ?? Number.MAX_SAFE_INTEGER)
 }
 
 function range(

@@ -161,6 +161,30 @@ export function versionTests(context: Context): void {
     await fails(s3.send(new ListObjectVersionsCommand({ Bucket, VersionIdMarker: 'null' })), 'InvalidArgument', 400)
   })
 
+  it('goes on behind a marker whose version was deleted, so a script can keep the newest versions', async () => {
+    const { s3 } = context
+    const Bucket = await versionedBucket(context)
+    const setVersioning = (Status: 'Enabled' | 'Suspended') =>
+      s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration: { Status } }))
+    const put = async (Key: string) => (await s3.send(new PutObjectCommand({ Bucket, Key, Body: Key }))).VersionId
+    await setVersioning('Suspended')
+    await put('a')
+    await setVersioning('Enabled')
+    const written = ['null']
+    for (let i = 0; i < 5; i++) written.unshift((await put('a'))!)
+    written.push((await put('b'))!)
+    const listed: string[] = []
+    for (let marker: object | null = {}; marker !== null;) {
+      const page: ListObjectVersionsCommandOutput = await s3.send(
+        new ListObjectVersionsCommand({ Bucket, MaxKeys: 3, ...marker }),
+      )
+      for (const { Key, VersionId } of page.Versions!)
+        if (listed.push(VersionId!) > 2) await s3.send(new DeleteObjectCommand({ Bucket, Key, VersionId }))
+      marker = page.IsTruncated ? { KeyMarker: page.NextKeyMarker, VersionIdMarker: page.NextVersionIdMarker } : null
+    }
+    assert.deepEqual(listed, written)
+  })
+
   it('copies versions, and makes versions of multipart uploads', async () => {
     const { s3 } = context
     const Bucket = await versionedBucket(context)
