@@ -70,8 +70,8 @@ export interface HubRequest {
   userName: string | null
   /** Reads the body. */
   text(): Promise<string>
-  /** Lists folders of the bucket without a check of permissions. The caller must never see the result. */
-  folders: (prefix: string, after: string) => AsyncIterable<string>
+  /** Lists one page of a folder without a check of permissions. The caller must never see the result. */
+  list: (prefix: string, after: string, limit: number) => Promise<{ key: string; modifiedMs?: number }[]>
   /** Runs GetObject or HeadObject for the caller, with these headers. @throws S3Error, AnvilError */
   read(method: string, key: string, headers?: Record<string, string>): Promise<Answer>
 }

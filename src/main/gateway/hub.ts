@@ -1,5 +1,5 @@
 /** Finds the caller of a request below /-/hf/, and lets features/models answer it with S3's own reads. */
-import { MAX_LIST_KEYS, MIB } from '../../shared/limits.ts'
+import { MIB } from '../../shared/limits.ts'
 import { tokenOfHeader } from '../s3/bearer-token.ts'
 import { isPackedToken } from '../s3/packed-token.ts'
 import { decodePath } from '../s3/percent.ts'
@@ -19,9 +19,6 @@ import { Query } from './request/query.ts'
 
 export const HUB_PATH = '/-/hf/'
 export const HUB_OPERATION = 'Hub'
-
-/** Anybody can make the hub list folders, so one listing has a limit. */
-const MAX_FOLDER_PAGES = 10
 
 export async function answerHub(components: CallComponents & { hub: Hub }, request: ClientRequest): Promise<Answer> {
   const { head, body } = request.served
@@ -52,7 +49,7 @@ export async function answerHub(components: CallComponents & { hub: Hub }, reque
     url: urlOf(head),
     userName: caller?.name ?? null,
     text: async () => (await body.collect(MIB, admission.documentMemory(request))).toString(),
-    folders: (prefix, after) => foldersIn(components, bucket, prefix, after),
+    list: (prefix, after, limit) => listPage(components, bucket, { prefix, after, limit }),
     read: async (how, key, more = {}) => {
       const inner = innerHead(head, { method: how === 'GET' ? 'GET' : 'HEAD', bucket, key, rawQuery: '' })
       for (const [name, value] of Object.entries(more)) inner.headers.add(name, value)
@@ -69,20 +66,13 @@ function urlOf({ secure, headers, rawPath }: RequestHead): string | null {
   return scheme === 'http' || scheme === 'https' ? `${scheme}://${headers.get('host')}${rawPath}` : null
 }
 
-async function* foldersIn(
+async function listPage(
   { directory, store }: CallComponents,
   bucketName: string,
-  prefix: string,
-  from: string,
-): AsyncGenerator<string> {
+  page: { prefix: string; after: string; limit: number },
+): Promise<{ key: string; modifiedMs?: number }[]> {
   const bucket = await directory.bucket(bucketName)
-  if (bucket === null) return
-  for (let pages = 0, after = from; pages < MAX_FOLDER_PAGES; pages++) {
-    const page = await store.listObjects({ bucketId: bucket.id, prefix, delimiter: '/', after, limit: MAX_LIST_KEYS })
-    for (const entry of page.entries) {
-      after = entry.kind === 'prefix' ? entry.prefix : entry.key
-      if (entry.kind === 'prefix') yield after
-    }
-    if (!page.truncated) return
-  }
+  if (bucket === null) return []
+  const { entries } = await store.listObjects({ bucketId: bucket.id, delimiter: '/', ...page })
+  return entries.map((entry) => (entry.kind === 'prefix' ? { key: entry.prefix } : entry))
 }

@@ -5,6 +5,7 @@ import fs from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { GetObjectTaggingCommand, PutObjectTaggingCommand } from '@aws-sdk/client-s3'
 import { makeBearerToken } from '../../../src/main/s3/bearer-token.ts'
 import { bytes } from '../../support/bytes.ts'
 import { anvilSays, HUB_2_BIN, hubPython, runAnvil, succeeds, writeFolder } from '../../support/hub-client.ts'
@@ -80,6 +81,7 @@ for (const version of PYTHON_VERSIONS) {
     const script = `
 import filecmp, huggingface_hub as hub
 assert hub.__version__ == "${version}"
+hub.login("${token.trim()}")
 api = hub.HfApi()
 assert api.model_info("${NAME}", files_metadata=True).sha == "${sha}"
 assert api.get_paths_info("${NAME}", ["empty"], expand=True)[0].last_commit["oid"] == "${sha}"
@@ -116,6 +118,28 @@ describe('the routes', () => {
     assert.equal((await push('small', 'gpt2', '--revision', 'v2')).name, 'GPT2')
     await anvilSays(node, ['models', 'rm', 'closed/ONE', 'anvil://models'])
     assert.doesNotMatch(await anvilSays(node, ['models', 'ls', 'anvil://models']), /closed|gpt2 /)
+  })
+
+  test('a later folder with another case does not take the name of a model', async () => {
+    writeFolder(node, 'small', { file: 'text' })
+    for (const name of ['Vendor/Model', 'other/model']) await push('small', name)
+    await anvilSays(node, ['cp', '--recursive', 'anvil://models/models/other/', 'anvil://models/models/vendor/'])
+    const headers = { authorization: `Bearer ${(await anvilSays(node, ['token'])).trim()}` }
+    for (const name of ['Vendor/Model', 'VENDOR/model'])
+      assert.partialDeepStrictEqual(await (await ask(`api/models/${name}`, { headers })).json(), { id: 'Vendor/Model' })
+    assert.equal((await ask('vendor/model/resolve/main/file', { headers })).status, 409)
+  })
+
+  test('a pushed file does not get the tags of the same bytes in another model', async () => {
+    const s3 = node.s3()
+    const Tagging = { TagSet: [{ Key: 'expire', Value: 'soon' }] }
+    const file = (name: string, commit: string) => ({
+      Bucket: 'models',
+      Key: `models/${name}/${commit}/tiny-Q4_K_M.gguf`,
+    })
+    await s3.send(new PutObjectTaggingCommand({ ...file(NAME, sha), Tagging }))
+    const { commit } = await push('tiny', 'Acme/twin')
+    assert.deepEqual((await s3.send(new GetObjectTaggingCommand(file('Acme/twin', commit)))).TagSet, [])
   })
 
   test('paths-info refuses a body that it cannot read', async () => {

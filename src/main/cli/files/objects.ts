@@ -33,8 +33,9 @@ export async function copyObject(
     return void (await copiedEtag(client, { method: 'PUT', bucket, key, headers }))
   }
   const { headers } = await client.text({ method: 'HEAD', bucket: from.bucket, key: from.key })
-  const tags = Number(headers['x-amz-tagging-count']) > 0 ? await tagsOf(client, from) : []
-  const kept = { ...more.settings, ...keptMetadata(headerTexts(headers), tags) }
+  const { 'x-amz-tagging-directive': directive, ...settings } = more.settings ?? {}
+  const tags = directive !== 'REPLACE' && Number(headers['x-amz-tagging-count']) > 0 ? await tagsOf(client, from) : []
+  const kept = { ...settings, ...keptMetadata(headerTexts(headers), tags) }
   const upload = await createUpload(client, to, kept['content-type'] ?? 'application/octet-stream', kept)
   try {
     const parts: SentPart[] = []

@@ -21,6 +21,9 @@ const ATTEMPTS = 4
 /** The longest ETag that an object can have. The check of the manifest's size uses it. */
 const LONGEST_ETAG = `"${'0'.repeat(32)}-10000"`
 
+/** The tags of another model's file could make a lifecycle rule delete this one. */
+const WITHOUT_TAGS = { 'x-amz-tagging-directive': 'REPLACE' }
+
 /** @param folder the folder to push, or null to pull from the hub */
 export function store(name: string, bucket: string, folder: string | null, options: ModelOptions): Promise<void> {
   const { revision = 'main', jobs, quiet = false, json = false } = options
@@ -110,7 +113,11 @@ async function ensure(repo: StoredRepo, upload: FileUpload, listed?: string, twi
       return etag
     }
     if (attempt === 1 && twin !== undefined && twin.key !== to.key) {
-      const conditions = { source: { 'x-amz-copy-source-if-match': twin.etag }, target: unchanged(seen) }
+      const conditions = {
+        source: { 'x-amz-copy-source-if-match': twin.etag },
+        target: unchanged(seen),
+        settings: WITHOUT_TAGS,
+      }
       // Other people may write the manifests of other repositories. So their hashes are not trusted.
       if (twin.key.startsWith(repoPrefix(repo)) || (await hasContent(upload, twin.key, twin.etag)))
         await copyObject(client, repo.place(twin.key), to, file.size, conditions).catch(unlessRefused)

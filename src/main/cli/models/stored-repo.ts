@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isRepoName, LayoutError, manifestKey, MAX_MANIFEST_BYTES, NO_ORG } from '../../features/models/layout.ts'
 import { parseManifest, parseRefs } from '../../features/models/layout.ts'
 import { type Manifest, type Refs, refsBytes, refsKey, type Repo, repoPrefix } from '../../features/models/layout.ts'
-import { spellingsOf } from '../../features/models/spellings.ts'
+import { type ListPage, spellingsOf } from '../../features/models/spellings.ts'
 import { type S3Client, S3Failure } from '../../s3/client.ts'
 import { printNotice } from '../output.ts'
 import { bucketOf } from '../files/change.ts'
@@ -60,10 +60,17 @@ export async function repoNamed(
   name: string,
 ): Promise<StoredRepo> {
   const asGiven = new StoredRepo(client, place, kind, name)
-  async function* folders(prefix: string): AsyncGenerator<string> {
-    for await (const { prefixes } of objectPages(client, asGiven.bucket, prefix, '/')) yield* prefixes
+  const folders = new Map<string, string[]>()
+  const list: ListPage = async (prefix, after, limit) => {
+    if (!folders.has(prefix)) {
+      folders.set(prefix, [])
+      for await (const page of objectPages(client, asGiven.bucket, prefix, '/'))
+        folders.get(prefix)!.push(...page.prefixes)
+    }
+    const later = folders.get(prefix)!.filter((key) => key > after)
+    return later.slice(0, limit).map((key) => ({ key }))
   }
-  const names = ((await spellingsOf(asGiven, folders).catch(unlessRefused)) ?? []).map((repo) => repo.name)
+  const names = ((await spellingsOf(asGiven, list).catch(unlessRefused))?.found ?? []).map((repo) => repo.name)
   return names.length === 0 || names.includes(name) ? asGiven : new StoredRepo(client, place, kind, names[0]!)
 }
 

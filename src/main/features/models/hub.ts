@@ -8,7 +8,7 @@ import { decodePath } from '../../s3/percent.ts'
 import { Manifests, readRefs } from './documents.ts'
 import { fileKey, hashOf, isRepoName, isSha1, lfsPointer, manifestKey, refsKey } from './layout.ts'
 import type { Manifest, Refs, Repo, StoredFile } from './layout.ts'
-import { spellingsOf } from './spellings.ts'
+import { firstSpelling } from './spellings.ts'
 
 const REPO = '(?<name>(?:[^/]+/)?[^/]+)'
 const API = `^api/(?:models|(?<dataset>datasets))/${REPO}`
@@ -50,18 +50,14 @@ async function answer(request: HubRequest, manifests: Manifests): Promise<Answer
   if (route === undefined) throw new S3Error('NotFound', 404, 'This hub has no such route.')
   const repo: Repo = { kind: dataset === undefined ? 'model' : 'dataset', name: decodePath(name) }
   if (!isRepoName(repo.name)) throw repoNotFound()
-  const answerFor = (one: Repo): Promise<Answer | null> =>
-    repoAnswer(request, manifests, one, { action, revision, path }).catch((error: unknown) => {
-      if (error instanceof S3Error && error.code === 'RepoNotFound') return null
-      throw error
-    })
-  const exact = await answerFor(repo)
-  if (exact !== null) return exact
-  for (const other of await spellingsOf(repo, request.folders)) {
-    const answered = other.name === repo.name ? null : await answerFor(other)
-    if (answered !== null) return answered
-  }
-  throw repoNotFound()
+  const { first, isShadow } = await firstSpelling(repo, request.list)
+  if (!isShadow) return repoAnswer(request, manifests, first ?? repo, { action, revision, path })
+  await refsOf(request, repo)
+  throw new S3Error(
+    'AmbiguousName',
+    409,
+    'The bucket has an older repository whose name differs only in case. Remove one of them.',
+  )
 }
 
 async function repoAnswer(request: HubRequest, manifests: Manifests, repo: Repo, asked: Asked): Promise<Answer> {
@@ -106,7 +102,15 @@ function pathsAsked(body: string): { paths: string[]; expand: boolean } {
 
 function whoAmI({ userName }: HubRequest): Answer {
   if (userName === null) throw new S3Error('Unauthorized', 401, 'There is no token. `anvil token` prints one.')
-  return jsonAnswer({ type: 'user', name: userName, orgs: [], auth: { accessToken: { role: 'read' } } }, 200)
+  return jsonAnswer(
+    {
+      type: 'user',
+      name: userName,
+      orgs: [],
+      auth: { accessToken: { role: 'read', displayName: `anvil-${userName}` } },
+    },
+    200,
+  )
 }
 
 const repoNotFound = (): S3Error =>
