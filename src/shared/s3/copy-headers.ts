@@ -31,6 +31,8 @@ export function keptSettings(head: Pairs, { targetEncrypts, move }: CopyCase): R
   const moves = move !== null
   const kept = [STORAGE, !targetEncrypts && ENCRYPTION, moves && LEGAL_HOLD, moves && isRetained && RETENTION]
   return {
+    // HeadObject does not name STANDARD, and the target's bucket may have another default.
+    'x-amz-storage-class': 'STANDARD',
     ...Object.fromEntries(head.filter(([name]) => kept.some((names) => names !== false && names.test(name)))),
     ...grantHeaders(move?.acl ?? null),
   }

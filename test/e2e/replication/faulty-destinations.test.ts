@@ -226,6 +226,34 @@ test('objects for which the destination fails hold up no others', async (t) => {
   await untilAwake(node, 'the last object is there', () => there.keys.has('fine'))
 })
 
+test('a replica keeps its class and its checksum, unless the destination refuses them', async (t) => {
+  const object = { Key: 'k', Body: 'x', StorageClass: 'STANDARD_IA', ChecksumAlgorithm: 'SHA256' } as const
+  for (const one of [node, other]) await createVersioned(one, 'whole')
+  await replicate(node, 'whole', other, rule('whole'))
+  const { ChecksumSHA256 } = await s3.send(new PutObjectCommand({ Bucket: 'whole', ...object }))
+  const head = () => other.s3().send(new HeadObjectCommand({ Bucket: 'whole', Key: 'k', ChecksumMode: 'ENABLED' }))
+  await untilAwake(node, 'the replica is there', head)
+  assert.partialDeepStrictEqual(await head(), { ChecksumSHA256, StorageClass: 'STANDARD_IA' })
+
+  const headers = ['x-amz-storage-class', 'x-amz-checksum-sha256']
+  for (const [at, refused] of [[headers[0]!], [headers[1]!], headers].entries()) {
+    const [there, Bucket] = [await oddStore(t), `picky-${at}`]
+    await createVersioned(node, Bucket)
+    await replicateAll(node, Bucket, there)
+    let sent: string[] = []
+    there.intercept = (request) => {
+      if (request.method === 'PUT') sent = headers.filter((name) => name in request.headers)
+      return refused.some((name) => name in request.headers) ? refusal(400, 'InvalidArgument') : undefined
+    }
+    await s3.send(new PutObjectCommand({ Bucket, ...object }))
+    await untilAwake(node, 'the replica is there', () => there.keys.has('k'))
+    assert.deepEqual(
+      sent,
+      headers.filter((name) => !refused.includes(name)),
+    )
+  }
+})
+
 test('another Anvil gets headers that are not ASCII, and keys that other stores fold', async () => {
   for (const one of [node, other]) await createVersioned(one, 'named')
   await replicateAll(node, 'named', other)

@@ -37,16 +37,17 @@ export interface SentBody {
 /**
  * Sends `request` with the body in `aws-chunked` encoding and a CRC32 trailer. Returns null if the response does not
  * repeat the CRC32, which means that the store may not understand this encoding.
- * @param request the request without its body
+ * @param request the request without its body. If it has a checksum, that becomes the trailer instead
  */
 export async function sendWithTrailer(
   client: S3Client,
   request: S3Request,
   { size, read }: Body,
 ): Promise<SentBody | null> {
-  const body = new CheckedBody(size, read)
+  const given = Object.entries(request.headers ?? {}).find(([name]) => name.startsWith('x-amz-checksum-'))
+  const body = new CheckedBody(size, read, given)
   const { headers } = await client.text(body.in(request))
-  return headers[TRAILER] === body.checksum
+  return headers[body.trailer] === body.checksum
     ? { etag: headers.etag ?? '', checksum: body.checksum, verdict: 'confirmed' }
     : null
 }
@@ -92,23 +93,26 @@ class CheckedBody {
   readonly #size: number
   readonly #read: () => AsyncIterable<Uint8Array>
   /** The CRC32 in base64. It is known when the whole body was sent. */
-  checksum = ''
+  checksum: string
+  readonly trailer: string
 
-  constructor(size: number, read: () => AsyncIterable<Uint8Array>) {
+  /** @param given the header of a checksum that is known already, to send in place of the CRC32 */
+  constructor(size: number, read: () => AsyncIterable<Uint8Array>, given?: [name: string, value: string]) {
+    ;[this.trailer, this.checksum] = given ?? [TRAILER, 'AAAAAA==']
     this.#size = size
     this.#read = read
   }
 
   /** Returns the request with this body. */
   in(request: S3Request): S3Request {
-    const encoding = request.headers?.['content-encoding']
+    const { [this.trailer]: _, 'content-encoding': encoding, ...others } = request.headers ?? {}
     return {
       ...request,
       headers: {
-        ...request.headers,
+        ...others,
         'content-encoding': encoding === undefined ? 'aws-chunked' : `aws-chunked,${encoding}`,
         'x-amz-decoded-content-length': String(this.#size),
-        'x-amz-trailer': TRAILER,
+        'x-amz-trailer': this.trailer,
       },
       stream: { bytes: this.#sentBytes(), chunks: () => this.#chunks() },
     }
@@ -119,7 +123,7 @@ class CheckedBody {
     return (
       Math.floor(this.#size / REPLICA_CHUNK_BYTES) * withFrame(REPLICA_CHUNK_BYTES) +
       withFrame(this.#size % REPLICA_CHUNK_BYTES) +
-      `0\r\n${TRAILER}:AAAAAA==\r\n\r\n`.length
+      `0\r\n${this.trailer}:${this.checksum}\r\n\r\n`.length
     )
   }
 
@@ -133,7 +137,7 @@ class CheckedBody {
     }
     const bytes = Buffer.alloc(4)
     bytes.writeUInt32BE(sum)
-    this.checksum = bytes.toString('base64')
-    yield Buffer.from(`0\r\n${TRAILER}:${this.checksum}\r\n\r\n`)
+    if (this.trailer === TRAILER) this.checksum = bytes.toString('base64')
+    yield Buffer.from(`0\r\n${this.trailer}:${this.checksum}\r\n\r\n`)
   }
 }

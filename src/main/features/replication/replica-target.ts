@@ -14,6 +14,7 @@ import type { ObjectHead } from '../../metadata/contract.ts'
 import type { OutgoingReplica, ReplicaTarget, ReplicaTargets } from './contract.ts'
 import type { Keyring } from '../../secrets/keyring.ts'
 import { type Body, sendPlain, type SentBody, sendWithTrailer, WrongAnswer } from './body-sender.ts'
+import { OptionalHeaders, optionalHeadersOf } from './optional-headers.ts'
 import { expectingOwner, ownerOfBucket } from '../other-stores/bucket-owner.ts'
 import { messageOf, storeFailureText } from '../other-stores/failure-text.ts'
 import { keyKeeping, mayFold } from '../other-stores/folding.ts'
@@ -105,6 +106,7 @@ class S3Target implements ReplicaTarget {
   readonly #client: S3Client
   readonly #bucket: string
   readonly #options: Required<TargetOptions>
+  readonly #optional = new OptionalHeaders()
   readonly #keeps: (key: string) => Promise<boolean>
   /**
    * Whether the destination is Anvil or AWS, which follow the S3 protocol exactly (see EXACT_STORES). It is null until
@@ -129,13 +131,16 @@ class S3Target implements ReplicaTarget {
         `${this.#client.connection.endpoint} refuses keys like ${JSON.stringify(key)}, ` +
         `or takes them for other keys`
       )
-    return this.#sendChange(async () => {
-      if (size > this.#options.largestPut) return this.#putParts(replica)
-      const headers = { ...headersOf(replica), ...this.#replicaHeader(replica.object) }
-      const { verdict } = await this.#send({ method: 'PUT', key, headers }, { size, read: () => read(0, size) }, etag)
-      if (verdict === 'doubtful') await this.#checkBytes(replica)
-      else if (verdict === 'unknown') await this.#checkSize(replica.object)
-    })
+    const isInParts = size > this.#options.largestPut
+    return this.#sendChange(() =>
+      this.#optional.send(optionalHeadersOf(replica, isInParts), async (optional) => {
+        if (isInParts) return this.#putParts(replica, optional)
+        const headers = { ...optional, ...headersOf(replica), ...this.#replicaHeader(replica.object) }
+        const { verdict } = await this.#send({ method: 'PUT', key, headers }, { size, read: () => read(0, size) }, etag)
+        if (verdict === 'doubtful') await this.#checkBytes(replica)
+        else if (verdict === 'unknown') await this.#checkSize(replica.object)
+      }),
+    )
   }
 
   async setTags({ key, versionId, tags }: ObjectHead): Promise<string | null> {
@@ -273,12 +278,13 @@ class S3Target implements ReplicaTarget {
       throw new WrongAnswer(`has stored other bytes of ${key} than it was sent`)
   }
 
-  async #putParts(replica: OutgoingReplica): Promise<void> {
+  async #putParts(replica: OutgoingReplica, optional: Record<string, string>): Promise<void> {
     const {
       object: { key, size },
       read,
     } = replica
     const headers = {
+      ...optional,
       ...headersOf(replica),
       ...((await this.#isExactStore()) ? { 'x-amz-checksum-algorithm': 'CRC32' } : {}),
     }
