@@ -10,8 +10,8 @@ import type { RequestClock } from './request-clock.ts'
 
 /** A reader is forgotten after this time without a call. */
 const READER_TTL_MS = 15_000
-/** With more readers, the one that has not called for the longest time is forgotten. */
-const MAX_READERS = 16
+/** Further readers are refused. Readers share the lines that wait for them. */
+export const MAX_READERS = 64
 /** How many lines wait for one reader in one thread. */
 export const MAX_WAITING_LINES = 2000
 /** The most JSON of one node or region in one answer. It fits into a message between nodes, and into one of gRPC. */
@@ -25,7 +25,6 @@ interface Reader extends TraceLines {
 type Call = (...parameters: unknown[]) => unknown
 
 export class TraceTap {
-  /** The reader that has called last is at the end. */
   readonly #readers = new Map<string, Reader>()
   readonly #running = new AsyncLocalStorage<RequestClock>()
 
@@ -35,10 +34,10 @@ export class TraceTap {
   }
 
   /** Returns the lines since the reader's last call. `isNew` says that the reader was unknown. */
-  take({ readerId, filter }: TraceRequest): TraceLines & { isNew: boolean } {
+  take({ readerId, filter }: TraceRequest): TraceLines & { isNew: boolean; isRefused?: true } {
     const before = this.#readers.get(readerId)
     this.#forget(readerId)
-    if (this.#readers.size >= MAX_READERS) this.#forget(this.#readers.keys().next().value!)
+    if (this.#readers.size >= MAX_READERS) return { lines: [], dropped: 0, isNew: true, isRefused: true }
     const expiry = setTimeout(() => this.#forget(readerId), READER_TTL_MS).unref()
     this.#readers.set(readerId, { filter, lines: [], dropped: 0, expiry })
     return { lines: before?.lines ?? [], dropped: before?.dropped ?? 0, isNew: before === undefined }
@@ -80,7 +79,7 @@ export class TraceTap {
 const passes = (line: TraceLine, { bucket, user, errors, slowerThanMs }: TraceFilter): boolean =>
   (bucket === '' || line.bucket === bucket) &&
   (user === '' || line.user === user || `${line.tenant}/${line.user}` === user) &&
-  (!errors || line.status >= 400 || line.error !== '' || line.aborted) &&
+  (!errors || line.status >= 400 || (line.error !== '' && line.status !== 304) || line.aborted) &&
   line.durationMs >= slowerThanMs
 
 /** Joins the lines of threads or nodes, in the order of their ends. Lines that do not fit into an answer are dropped. */

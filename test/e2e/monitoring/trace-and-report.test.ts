@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test'
 import type { TraceLine } from '../../../src/shared/trace/lines.ts'
 import { FULL_VERSION } from '../../../src/main/node/version.ts'
 import { accessibilityFaults, launch, openConsole, signIn, withoutBrowser } from '../../support/browser.ts'
+import { askNode } from '../../../src/main/cli/node-status.ts'
 import { bytes } from '../../support/bytes.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { ConsoleClient } from '../../support/console/console-client.ts'
@@ -207,6 +208,31 @@ test('mc admin trace shows the requests of all nodes', { skip: withoutMc }, asyn
   assert.doesNotMatch(verbose.printed, /PutObject/)
   assert.doesNotMatch(plain.printed + verbose.printed, /[^\P{Cc}\n]/u)
   assert.equal(slow.printed, '')
+})
+
+test("mc filters by decoded paths and by MinIO's names, and 304 is no error", { skip: withoutMc }, async () => {
+  using byPath = mc(second, 'admin', 'trace', '--path', 'traced/a b/*', 'anvil')
+  using byName = mc(second, 'admin', 'trace', '--funcname', 's3.PutObjectPart', 'anvil')
+  using errors = mc(second, 'admin', 'trace', '--errors', 'anvil')
+  const path = s3Path('traced', 'a b/c')
+  const requests = async (): Promise<void> => {
+    await send(first, 'PUT', path)
+    assert.equal((await send(first, 'GET', path, { headers: { 'if-none-match': '*' } })).status, 304)
+    await send(first, 'PUT', path, { query: { partNumber: '1', uploadId: 'none' } })
+  }
+  await untilPrinted(byPath, /304 Not Modified/, requests)
+  for (const program of [byName, errors]) await untilPrinted(program, /PutObjectPart[^]*PutObjectPart/, requests)
+  assert.doesNotMatch(errors.printed, /Not Modified/)
+})
+
+test('twenty readers all see a request', async () => {
+  const filter = { bucket: 'traced', user: '', errors: true, slowerThanMs: 0 }
+  const take = async (reader: number) =>
+    JSON.stringify(await askNode(first.stateDir, 'POST', '/trace', 30_000, { readerId: `reader ${reader}`, filter }))
+  for (let reader = 0; reader < 20; reader++) await take(reader)
+  await send(first, 'GET', '/traced/for-all')
+  for (let reader = 0; reader < 20; reader++)
+    await until('it is seen', async () => (await take(reader)).includes('for-all'))
 })
 
 test('only operators trace, and only as long as they are operators', async () => {

@@ -1,4 +1,5 @@
 /** `mc admin trace`: the live trace of the region, as one JSON object for each request. */
+import { unescape } from 'node:querystring'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { MIB } from '../../../shared/limits.ts'
 import { shown } from '../../../shared/text/controls.ts'
@@ -19,6 +20,31 @@ const MAX_UNREAD_BYTES = MIB
 /** The types of entries. `mc` prints an entry of the type `OS` as a line of text, so notices use that type. */
 const TYPES = { os: 1, s3: 4 }
 const NS_PER_MS = 1e6
+/** The operations that MinIO names otherwise than AWS. `--funcname` compares these names. */
+const MINIO_NAMES: Readonly<Record<string, string>> = {
+  CreateBucket: 'PutBucket',
+  CreateMultipartUpload: 'NewMultipartUpload',
+  DeleteBucketReplication: 'DeleteBucketReplicationConfig',
+  DeleteObjects: 'DeleteMultipleObjects',
+  GetBucketAccelerateConfiguration: 'GetBucketAccelerate',
+  GetBucketAcl: 'GetBucketACL',
+  GetBucketLifecycleConfiguration: 'GetBucketLifecycle',
+  GetBucketNotificationConfiguration: 'GetBucketNotification',
+  GetBucketReplication: 'GetBucketReplicationConfig',
+  GetObjectAcl: 'GetObjectACL',
+  GetObjectLockConfiguration: 'GetBucketObjectLockConfig',
+  ListObjects: 'ListObjectsV1',
+  ListParts: 'ListObjectParts',
+  PostObject: 'PostPolicyBucket',
+  PutBucketAcl: 'PutBucketACL',
+  PutBucketLifecycleConfiguration: 'PutBucketLifecycle',
+  PutBucketNotificationConfiguration: 'PutBucketNotification',
+  PutBucketReplication: 'PutBucketReplicationConfig',
+  PutObjectAcl: 'PutObjectACL',
+  PutObjectLockConfiguration: 'PutBucketObjectLockConfig',
+  UploadPart: 'PutObjectPart',
+  UploadPartCopy: 'CopyObjectPart',
+}
 
 export const traceRoutes: AdminRoutes = {
   'GET trace': {
@@ -91,7 +117,7 @@ function goDurationMs(text: string): number {
 function requestEntry(line: TraceLine): object {
   const { startedMs, durationMs, receivedBytes, sentBytes, spent } = line
   const time = new Date(startedMs)
-  const path = shown(line.path)
+  const path = shown(unescape(line.path))
   const dur = Math.round(durationMs * NS_PER_MS)
   const details = {
     user: line.user === '' ? '' : shown(`${line.tenant}/${line.user}`),
@@ -101,7 +127,7 @@ function requestEntry(line: TraceLine): object {
   return {
     type: TYPES.s3,
     nodename: shown(line.host),
-    funcname: `s3.${line.operation}`,
+    funcname: `s3.${MINIO_NAMES[line.operation] ?? line.operation}`,
     time,
     path,
     dur,

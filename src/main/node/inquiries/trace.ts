@@ -1,6 +1,6 @@
 /** Gathers the live trace: the lines of all threads of a node, and of all nodes of the region. */
 import type { TraceBatch, TraceLines, TraceRequest } from '../../../shared/trace/lines.ts'
-import { joinLines, type TraceTap } from '../../observability/trace-tap.ts'
+import { joinLines, MAX_READERS, type TraceTap } from '../../observability/trace-tap.ts'
 import type { Gateways } from '../threads/gateways.ts'
 import type { AllNodes } from './all-nodes.ts'
 import { LateAnswers } from './late-answers.ts'
@@ -9,6 +9,7 @@ import { LateAnswers } from './late-answers.ts'
 const PATIENCE_MS = 2000
 /** Until then, a late answer comes with a later batch. */
 const TIMEOUT_MS = 15_000
+const TOO_MANY = `it has ${MAX_READERS} other readers of the trace`
 
 export type TraceSource = (request: TraceRequest) => Promise<TraceBatch>
 
@@ -21,8 +22,9 @@ export async function offerTrace(
   const ask = await nodes.offer(
     'trace',
     TIMEOUT_MS,
-    async (request: TraceRequest): Promise<TraceLines & { isNew: boolean }> => {
+    async (request: TraceRequest): Promise<TraceLines & { isNew: boolean; isRefused?: true }> => {
       const own = tap.take(request)
+      if (own.isRefused) return own
       return { ...joinLines([own, ...(await gateways.takeTrace(request))]), isNew: own.isNew }
     },
   )
@@ -37,7 +39,12 @@ export async function offerTrace(
         })),
       ),
       nodes: [
-        ...answered.map(({ nodeId, host, output: { isNew } }) => ({ nodeId, host, problem: '', isNew })),
+        ...answered.map(({ nodeId, host, output: { isNew, isRefused } }) => ({
+          nodeId,
+          host,
+          problem: isRefused ? TOO_MANY : '',
+          isNew,
+        })),
         ...silent.map((node) => ({ ...node, isNew: false })),
       ],
     }
