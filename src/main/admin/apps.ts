@@ -3,6 +3,7 @@ import type { ClientBase } from 'pg'
 import { inTransaction } from '../postgres/connection.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { AdminError } from '../../shared/admin-error.ts'
+import { shellWord } from '../../shared/text/shell-word.ts'
 import { grant } from './grants.ts'
 import { insertApp, KEY_IS_DISABLED, RATE_LIMIT, wrapAppSecret } from '../directory/apps.ts'
 import { FIRST_TENANT } from '../directory/deployment.ts'
@@ -20,7 +21,14 @@ export interface AppSummary {
   /** How many requests and bytes per second each node allows this access key, or null for no limit. */
   rateLimit: { requests?: number; bytes?: number } | null
   createdAt: Date
+  /** Only an `active` key works. */
+  state: 'active' | 'disabled' | 'user-disabled' | 'expired'
 }
+
+/** SQL for the state of the access key with the table alias `a`. */
+const KEY_STATE = `CASE WHEN a.expires_at <= now() THEN 'expired'
+  WHEN (SELECT disabled FROM identities WHERE id = a.user_id) THEN 'user-disabled'
+  WHEN ${KEY_IS_DISABLED} THEN 'disabled' ELSE 'active' END`
 
 /**
  * Creates an app: a user with one access key. A new app has no permissions until it gets a grant (grants.ts). With
@@ -52,7 +60,7 @@ export async function listApps(client: ClientBase, tenant: string | null): Promi
     `SELECT a.client_id AS "clientId", t.name AS tenant, a.name, ${KEY_IS_DISABLED} AS disabled,
        CASE WHEN a.old_secret IS NULL THEN 1 ELSE 2 END AS secrets,
        (SELECT count(*)::integer FROM grants g WHERE g.user_id = a.user_id) AS grants,
-       ${RATE_LIMIT} AS "rateLimit", a.created_at AS "createdAt"
+       ${RATE_LIMIT} AS "rateLimit", a.created_at AS "createdAt", ${KEY_STATE} AS state
      FROM apps a JOIN tenants t ON t.id = a.tenant_id WHERE $1::text IS NULL OR t.name = $1 ORDER BY t.name, a.name`,
     [tenant],
   )
@@ -155,7 +163,7 @@ export async function dropOldSecret(client: ClientBase, clientId: string): Promi
 export async function otherActiveKeys(client: ClientBase, clientId: string): Promise<string[]> {
   const { rows } = await client.query<{ client_id: string }>(
     `SELECT client_id FROM apps a WHERE user_id = (SELECT user_id FROM apps WHERE client_id = $1)
-       AND client_id <> $1 AND NOT ${KEY_IS_DISABLED} ORDER BY client_id`,
+       AND client_id <> $1 AND ${KEY_STATE} = 'active' ORDER BY client_id`,
     [clientId],
   )
   return rows.map((row) => row.client_id)
@@ -167,11 +175,27 @@ export async function otherActiveKeys(client: ClientBase, clientId: string): Pro
  * @throws AdminError
  */
 export async function setAppDisabled(client: ClientBase, clientId: string, disabled: boolean): Promise<void> {
+  if (!disabled) await requireWouldWork(client, clientId)
   const { rowCount } = await client.query('UPDATE apps SET disabled = $2, locked = $2 WHERE client_id = $1', [
     clientId,
     disabled,
   ])
   if (!rowCount) throw new AdminError(`there is no access key ${clientId}`)
+}
+
+/** @throws AdminError if the key would be refused although it is enabled */
+async function requireWouldWork(client: ClientBase, clientId: string): Promise<void> {
+  const { rows } = await client.query<Pick<AppSummary, 'state' | 'name'>>(
+    `SELECT ${KEY_STATE} AS state, i.name FROM apps a JOIN identities i ON i.id = a.user_id WHERE client_id = $1`,
+    [clientId],
+  )
+  const [key] = rows
+  if (key?.state === 'expired')
+    throw new AdminError(`access key ${clientId} has expired: make a new one, or give it a later expiry first`)
+  if (key?.state === 'user-disabled')
+    throw new AdminError(
+      `the user of access key ${clientId} is disabled: run \`mc admin user enable ALIAS ${shellWord(key.name)}\` first`,
+    )
 }
 
 /** Deletes the user of an access key, with all its keys, grants and policies. Buckets belong to the tenant and stay. */

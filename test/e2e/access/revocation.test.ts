@@ -6,6 +6,7 @@ import { PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
 import { ConsoleClient } from '../../support/console/console-client.ts'
 import { credentialsOf, iamClient, type IamCredentials } from '../../support/iam-client.ts'
 import { enableDevice } from '../../support/console/mfa-device.ts'
+import { mc, withoutMc } from '../../support/minio-clients.ts'
 import { NodeProcess } from '../../support/node-process.ts'
 import { until } from '../../support/until.ts'
 
@@ -127,6 +128,17 @@ test('an app that an operator has disabled has no password, and only an operator
   await update('Inactive')
   assert.equal((await (await signedIn('suspended')).api('GET', '/session')).status, 200)
   await update('Active')
+})
+
+test('the key of a disabled user is not said to be enabled', { skip: withoutMc }, async () => {
+  const key = await administrator('barred')
+  assert.equal(await mc(node, 'admin', 'user', 'disable', 'anvil', 'barred').exit, 0)
+  const { code, stderr } = await node.anvil('admin', 'app', 'enable', '--app', 'barred')
+  assert.equal(code, 1)
+  assert.match(await node.admin('app', 'list'), / barred .* user-disabled$/m)
+  const advice = /`mc (.*?)`/.exec(stderr)![1]!.replace('ALIAS', 'anvil')
+  assert.equal(await mc(node, ...advice.split(' ')).exit, 0)
+  await until('the key works', signs(key))
 })
 
 test('deleting a key that an operator has disabled does not bring the password back', async () => {

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import { after, test } from 'node:test'
+import { clientConfigOfUrl, withClient } from '../../../src/main/postgres/connection.ts'
 import { MAX_LISTENERS_PER_CLIENT } from '../../../src/shared/limits.ts'
 import { tarOf } from '../../support/archives.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -52,7 +53,7 @@ class Listener implements Disposable {
     if (response.statusCode !== 200) return
     const lines = createInterface(response).on('error', () => (this.ended = 'cut'))
     lines.on('line', (line) => {
-      const [record] = (JSON.parse(line) as Line).Records ?? []
+      const [record] = (JSON.parse(line.trim() || '{}') as Line).Records ?? []
       if (record === undefined) this.pings++
       else this.events.push(`${record.eventName} ${record.s3.bucket.name}/${record.s3.object.key}`)
     })
@@ -196,6 +197,25 @@ test('the permission is needed at the start, and all the time', async () => {
   await allow('revoked', { ...own, Resource: 'arn:aws:s3:::other' })
   await until('the streams end', () => [first, second, expiring].every(({ ended }) => ended === 'in order'))
   assert.equal(ofAll.ended, null)
+})
+
+test('a key that expires loses its events and its trace, and is listed as expired', { skip: withoutMc }, async () => {
+  const brief = { accessKeyId: 'brief-account', secretAccessKey: 'brief-account-secret' }
+  const svcacct = async (...args: string[]) => {
+    using program = mc(reader, 'admin', 'user', 'svcacct', ...args)
+    assert.equal(await program.exit, 0, program.printed)
+  }
+  const keys = ['--access-key', brief.accessKeyId, '--secret-key', brief.secretAccessKey]
+  await svcacct('add', 'anvil', reader.credentials.accessKeyId, ...keys, '--expiry', '2099-01-01')
+  using listener = await listen('/', {}, brief)
+  using trace = await listen('/minio/admin/v3/trace', { threshold: '1h' }, brief)
+  assert.deepEqual([listener.response.statusCode, trace.response.statusCode], [200, 200])
+  await withClient(clientConfigOfUrl(reader.env['GLOBAL_DATABASE_URL']!), (client) =>
+    client.query('UPDATE apps SET expires_at = now() WHERE client_id = $1', [brief.accessKeyId]),
+  )
+  await until('both streams end', () => listener.ended !== null && trace.ended !== null)
+  assert.match(await reader.admin('app', 'list'), /^brief-account .* expired$/m)
+  assert.match((await reader.anvil('admin', 'app', 'enable', '--app', brief.accessKeyId)).stderr, /has expired/)
 })
 
 test('a listener to all buckets hears nothing of a bucket that its policy leaves out', async () => {

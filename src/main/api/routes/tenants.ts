@@ -30,6 +30,7 @@ const app = object({
   tenant: name,
   name,
   disabled: flag(),
+  state: text({ about: 'active, disabled, user-disabled or expired. Only an active key works.' }),
   secrets: integer({ about: 'How many secrets are valid. There are 2 while the secret rotates.' }),
   grants: integer(),
   rateLimit: nullable(object({ requests: optional(integer()), bytes: optional(integer()) })),

@@ -45,7 +45,7 @@ export function addAppCommands(admin: Command): void {
     .option('--json', 'print JSON')
     .action(async ({ tenant, json }: { tenant?: string; json?: boolean }) => {
       const rows = await withDirectory((client) => listApps(client, tenant ?? null))
-      printRows(rows, ['clientId', 'tenant', 'name', 'disabled', 'secrets', 'grants', 'createdAt'], { json })
+      printRows(rows, ['clientId', 'tenant', 'name', 'disabled', 'secrets', 'grants', 'createdAt', 'state'], { json })
     })
   addAppOptions(app.command('rotate-secret'))
     .description('give the app a second secret; both work until `drop-old-secret`')

@@ -23,7 +23,7 @@ export async function authenticateAgain(
 }
 
 /**
- * The context to check a request that runs for long. Presigned URLs and sessions must not have expired by now. But a
+ * The context to check a request that runs for long. Keys, presigned URLs and sessions must not have expired by now. But a
  * signature in a header is still compared with the time at which the request began, or it would be too old after 15
  * minutes.
  */
@@ -33,11 +33,13 @@ export function signaturesNow({
   directory,
   now,
 }: Pick<Call, 'signatures' | 'query' | 'directory' | 'now'>): AuthenticateContext {
+  const asOfNow = <Found extends Caller | null | undefined>(caller: Found): Found =>
+    caller == null || isActive(caller, now()) ? caller : { ...caller, disabled: true }
   const changed: Partial<AuthenticateContext> = {
     nowMs: isPresigned(query) || query.has('Signature') ? now() : signatures.nowMs,
     directory: {
-      caller: (id) => directory.caller(id),
-      cachedCaller: (id) => directory.cachedCaller(id),
+      caller: async (id) => asOfNow(await directory.caller(id)),
+      cachedCaller: (id) => asOfNow(directory.cachedCaller(id)),
       async session(id, token) {
         const session = await directory.session(id, token)
         return session !== null && session.endsMs > now() ? session : null
