@@ -27,8 +27,8 @@ groups:
           description: "`anvil cluster status` shows how far the repair is, or what it waits for."
       - alert: AnvilNodeDown
         # Only Prometheus knows this, so it also fires for a host in maintenance.
-        # The Helm chart makes a job whose name ends with -anvil-nodes.
-        expr: up{job=~"anvil.*|.*-anvil-nodes"} == 0
+        # The Helm chart makes a job whose name has "anvil" in it, and ends with -nodes.
+        expr: up{job=~"anvil.*|.*anvil.*-nodes"} == 0
         for: 2m
         labels: { severity: warning }
         annotations:

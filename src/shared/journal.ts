@@ -5,6 +5,7 @@
 
 export type HappeningKind =
   | 'invitation'
+  | 'invitation-revoked'
   | 'node-joined'
   | 'node-started'
   | 'node-stopped'

@@ -177,7 +177,7 @@ describe('the Helm chart', { skip: missing === null ? false : `this machine lack
     const rules = fs.readFileSync(path.join(chart, '../../monitoring/anvil.rules.yml'), 'utf8')
     const known = new RegExp(`^(?:${/up\{job=~"(.*?)"\}/.exec(rules)![1]})$`)
     // The job has the name of the service.
-    for (const release of ['anvil', 'production'])
+    for (const release of ['anvil', 'production', 'prod-anvil-eu'])
       assert.match(/^  name: (\S+-nodes)$/m.exec(helm('template', release, chart, ...WITH_IMAGE))![1]!, known)
   })
 

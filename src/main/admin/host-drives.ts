@@ -9,13 +9,16 @@ import { AdminError } from '../../shared/admin-error.ts'
 
 /**
  * Returns a map from each known drive of this host to whether the drive is present in its folder. Drives that a node
- * has reported as unusable are left out, because reading from their disks could hang.
+ * has reported as unusable are left out, because reading from their disks could hang. So are drives that have
+ * moved to another node.
  */
-export async function drivesOfHost(metadata: RegionMetadata, stateDir: string): Promise<Map<DriveId, boolean>> {
-  const away = new Set(
-    (await metadata.drives.list()).filter(({ awayMs }) => awayMs !== null).map(({ driveId }) => driveId),
-  )
-  const looked = KnownDrives.load(stateDir).all.filter(({ driveId }) => !away.has(driveId))
+export async function drivesOfHost(
+  metadata: RegionMetadata,
+  stateDir: string,
+  nodeId: string,
+): Promise<Map<DriveId, boolean>> {
+  const here = (await metadata.drives.list()).filter((drive) => drive.nodeId === nodeId && drive.awayMs === null)
+  const looked = KnownDrives.load(stateDir).all.filter(({ driveId }) => here.some((one) => one.driveId === driveId))
   return new Map(looked.map(({ path, driveId }) => [driveId, driveIn(path) === driveId]))
 }
 

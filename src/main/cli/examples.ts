@@ -81,6 +81,8 @@ const EXAMPLES: Record<string, string[]> = {
   'admin metadata move-bucket': ['photos --to 1'],
   'admin metadata databases': ['', '--json'],
   'admin recovery-kit': ['> recovery-kit.txt'],
+  'admin invitation list': [''],
+  'admin invitation revoke': ['3f9c01d27ab4', '--all'],
   'admin node list': ['', '--json'],
   'admin node maintenance': ['host3 --for 2h', 'host3 --end'],
   'admin node remove': ['host3'],

@@ -29,6 +29,8 @@ export interface KnownClusterFile {
   lockedBy: NodeId | null
   /** The last fence that this node has accepted. */
   fence?: Fence
+  /** The REGION under which this node has met another one, with the embedded Postgres. It is the setting's default. */
+  region?: string
 }
 
 const FILE = 'cluster.json'

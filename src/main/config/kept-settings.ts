@@ -38,8 +38,10 @@ const secretVariables = ({ jwtSecret, encryptionKey, clusterSecret }: GeneratedS
   ANVIL_CLUSTER_SECRET: clusterSecret,
 })
 
-/** Adds what the state folder keeps to the environment. Returns `env` itself if the folder keeps nothing. */
-export function withKeptSettings(env: Environment, stateDir: string): Environment {
+/** Adds what the state folder keeps to the environment. Returns `given` itself if the folder keeps nothing. */
+export function withKeptSettings(given: Environment, stateDir: string): Environment {
+  const region = isSet(given, 'REGION') ? undefined : regionOfCluster(stateDir)
+  const env = region === undefined ? given : { ...given, REGION: region }
   const [settings, kept] = [keptSettings(stateDir), readPlace(stateDir)]
   if (settings === null && kept === null) return env
   const generated = readSecrets(stateDir)
@@ -52,6 +54,10 @@ export function withKeptSettings(env: Environment, stateDir: string): Environmen
   for (const name of URL_VARIABLES) merged[name] = merged[fileVariable(name)] = undefined
   return { ...merged, GLOBAL_DATABASE_URL: urls?.global, REGIONAL_DATABASE_URL: urls?.regional }
 }
+
+/** cluster/known-cluster.ts writes this file. */
+const regionOfCluster = (stateDir: string): string | undefined =>
+  readStateFile<{ region?: string }>(join(stateDir, 'cluster.json'), () => true)?.region
 
 /** Whether the operator has named other servers since the node has learned of the place. */
 export function isOverridden({ place, replaces }: KeptPlace, env: Environment): boolean {

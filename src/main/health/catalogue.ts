@@ -48,6 +48,13 @@ export const CHECKS = {
     next: 'start the hosts that are away, or do what the line above says. `anvil cluster events` shows how it began',
     reason: 'the metadata database cannot be used',
   },
+  'metadata-full': {
+    severity: 'critical',
+    summary: 'The disk of the metadata database is nearly full',
+    atRisk: 'all uploads fail with 507',
+    next: 'free space on it, or run `anvil admin metadata hand-over` on a host that has room',
+    reason: 'the metadata database has no room',
+  },
   'database-restored': {
     severity: 'critical',
     summary: 'A database is older than the drives',

@@ -69,6 +69,8 @@ export interface LiveFacts {
   refusesUnprotected: boolean
   /** Why this node can use no regional database, or ''. */
   databaseAway: string
+  /** The host of the embedded Postgres, if its disk has no room for uploads. @default null */
+  fullDatabaseHost?: NodeId | null
   /** What protects the databases. null while the node starts. */
   protection: Verdicts | null
   /** The standbys of the embedded Postgres. @default there are none */

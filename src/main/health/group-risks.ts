@@ -12,7 +12,7 @@ import type { Logger } from '../../shared/logger.ts'
 import { placesOf, riskOf, sumOfRisks, type LossRisk, type ReadableDrive } from '../placement/loss-risk.ts'
 
 export interface RedundancyOptions {
-  metadata: MetadataPart<{ groups: 'ofPartition'; blobs: 'ofGroup'; partitionReports: 'exchange' }>
+  metadata: MetadataPart<{ groups: 'ofPartition'; blobs: 'hasReferenced'; partitionReports: 'exchange' }>
   /** Drives that can be read now. */
   readable(): readonly ReadableDrive[]
   logger: Logger
@@ -46,7 +46,7 @@ const MANY_NODES = 50
 export class Redundancy {
   readonly #options: RedundancyOptions
   /**
-   * The closed placement groups that are known to hold no blob. They need no further checks, because a closed group
+   * The closed placement groups that are known to hold only garbage. They need no further checks, because a closed group
    * gets no new blobs.
    */
   #empty = new Set<PgId>()
@@ -151,7 +151,7 @@ export class Redundancy {
 
   async #holdsData(group: PlacementGroup): Promise<boolean> {
     try {
-      if ((await this.#options.metadata.blobs.ofGroup(group.id, null, 1)).length > 0) return true
+      if (await this.#options.metadata.blobs.hasReferenced(group.id)) return true
     } catch (error) {
       // The database of this placement group is down. To be safe, assume that the group holds data.
       if (AnvilError.is(error, 'MetadataUnavailable')) return true

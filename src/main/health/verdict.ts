@@ -1,5 +1,6 @@
 /** Runs all checks, and turns what they find into the list that operators see. Pure. */
 import type { Names } from '../../shared/text/names.ts'
+import { shellWord } from '../../shared/text/shell-word.ts'
 import { sumOfRisks } from '../placement/loss-risk.ts'
 import { CHECK_NAMES, CHECKS, kindOf, type CheckName, type Severity } from './catalogue.ts'
 import { classFindings } from './checks/classes.ts'
@@ -124,10 +125,8 @@ function detailsOf(found: readonly Finding[], names: Names): string[] {
   return [...lines.slice(0, MAX_DETAILS - 1), `and ${lines.length - MAX_DETAILS + 1} more`]
 }
 
-const shellWord = (word: string): string => (/^[\w.:/#-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)
-
 /** Also in the commands that the text suggests, because they may be run on another host that has the same path. */
 const withHost = (text: string, path: string, host: string): string =>
   text
     .replace(`drive ${path}`, () => `drive ${host}:${path}`)
-    .replaceAll(`replace ${path}`, () => `replace ${host}:${path}`)
+    .replaceAll(`replace ${shellWord(path)}`, () => `replace ${shellWord(`${host}:${path}`)}`)

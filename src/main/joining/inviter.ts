@@ -7,6 +7,7 @@ import { parseDatabaseUrl } from '../../shared/database-url.ts'
 import { AnvilError } from '../../shared/errors.ts'
 import type { DeploymentId, NodeId } from '../../shared/ids.ts'
 import type { Happening } from '../../shared/journal.ts'
+import { markOfSecret } from '../../shared/secret-mark.ts'
 import { parseAddress } from '../cluster/transport/addresses.ts'
 import { PeerRefusal, type Transport } from '../cluster/transport/contract.ts'
 import { secretsOf } from '../config/kept-settings.ts'
@@ -21,7 +22,7 @@ export interface InviterOptions extends MirrorParts {
   shared: Readonly<Record<string, string>>
   addrs: readonly string[]
   transport: Pick<Transport, 'handleGuests' | 'reach'>
-  metadata: MetadataPart<{ invitations: 'add' | 'check' | 'use'; nodes: 'register' }>
+  metadata: MetadataPart<{ invitations: 'add' | 'bindTo' | 'check' | 'use'; nodes: 'register' }>
   note(happening: Happening): void
 }
 
@@ -31,18 +32,28 @@ const NEW_TOKEN = 'make a new one with `anvil cluster invite`'
 const REFUSALS = {
   unknown: `this cluster does not know the token: ${NEW_TOKEN}`,
   expired: `the token has expired: ${NEW_TOKEN}`,
+  revoked: `the token was revoked by a command, the removal of a node, or a new cluster secret: ${NEW_TOKEN}`,
   used: `the token has been used already: ${NEW_TOKEN}`,
   removed: 'this node was removed from the cluster: empty ANVIL_STATE_DIR, and use a new token',
 }
 
 export class Inviter {
   readonly #options: InviterOptions
+  readonly #secretMark: string
 
   constructor(options: InviterOptions) {
     this.#options = options
+    this.#secretMark = markOfSecret(`${options.deploymentId} ${options.node.config.clusterSecrets.join()}`)
   }
 
   async start(): Promise<void> {
+    const { metadata, node } = this.#options
+    // Each use of a token compares the marks too, so the node can start without this.
+    await metadata.invitations
+      .bindTo(this.#secretMark)
+      .catch((error: unknown) =>
+        node.logger.warn({ err: error }, 'the invitations were not compared with the cluster secret'),
+      )
     await this.#options.transport.handleGuests(async (from, body) =>
       Buffer.from(JSON.stringify(await this.#answer(from, body))),
     )
@@ -52,7 +63,7 @@ export class Inviter {
   async invite({ validMs = INVITATION.validMs, uses = 1 }: { validMs?: number; uses?: number }): Promise<Invitation> {
     const { node, place, logs, metadata, deploymentId, addrs, note } = this.#options
     const secret = randomBytes(SECRET_BYTES)
-    const expiresMs = await metadata.invitations.add(digestOf(secret), validMs, uses)
+    const expiresMs = await metadata.invitations.add(digestOf(secret), validMs, uses, this.#secretMark)
     if (place.host !== null && node.cluster.content === null) {
       node.cluster.begin(deploymentId)
       place.offer()
@@ -127,7 +138,7 @@ export class Inviter {
     const requireValid = (state: 'valid' | keyof typeof REFUSALS): void => {
       if (state !== 'valid') throw new AdminError(REFUSALS[state])
     }
-    requireValid(await metadata.invitations.check(digest, from))
+    requireValid(await metadata.invitations.check(digest, from, this.#secretMark))
     if (place.current.isLeased === true && obeysLease !== true)
       throw new AdminError('the cluster uses automatic failover, which this version of Anvil lacks: upgrade this host')
     await transport.reach(from, registration.addrs).catch((error: unknown) => {
@@ -137,7 +148,7 @@ export class Inviter {
           'Open that UDP port, or set PUBLIC_ADDRS to the address at which the other hosts reach this one',
       )
     })
-    requireValid(await metadata.invitations.use(digest, from))
+    requireValid(await metadata.invitations.use(digest, from, this.#secretMark))
     if (step === 'enter') {
       if (!(await metadata.nodes.register({ ...registration, nodeId: from }, FIRST_LEASE_MS)))
         throw new AdminError(REFUSALS.removed)

@@ -39,13 +39,6 @@ const ACTIVITIES = finding(`SELECT
   'track_activities is off, so Anvil cannot free the locks of a stalled node. Set track_activities = on'
   WHERE current_setting('track_activities') = 'off'`)
 
-/** `usage_changes` is the only table without a primary key. Postgres deletes no row of such a table if it is published. */
-const PUBLICATION = finding(`SELECT format(
-    'the publication %I blocks the counting of usage. Run: ALTER TABLE %I.usage_changes REPLICA IDENTITY FULL',
-    pubname, schemaname)
-  FROM pg_publication_tables JOIN pg_publication USING (pubname) JOIN pg_class c ON c.oid = to_regclass('usage_changes')
-  WHERE schemaname = current_schema() AND tablename = c.relname AND pubdelete AND c.relreplident = 'd'`)
-
 /** A node cannot write objects without these. */
 const NEEDED_IN_REGION = [
   TEMPORARY,
@@ -62,7 +55,6 @@ const NEEDED_IN_REGION = [
 const ADVISED_IN_REGION = [
   FSYNC,
   ACTIVITIES,
-  PUBLICATION,
   call('pg_control_system', '', 'remove deleted data'),
   call('pg_current_wal_insert_lsn', '', 'remove deleted data'),
   view('pg_stat_replication', 'remove deleted data'),

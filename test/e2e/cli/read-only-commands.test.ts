@@ -94,6 +94,7 @@ const CHANGING = [
   'admin metadata set-database-url',
   'admin metadata store-export',
   'admin migrate',
+  'admin invitation revoke',
   'admin node maintenance',
   'admin node remove',
   'admin policy grant',

@@ -2,7 +2,7 @@
 // @set safety
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { GIB, MIB } from '../../../src/shared/limits.ts'
@@ -83,6 +83,22 @@ test('a node that has filled its only volume starts again, reads and deletes', m
   await node.stop()
   assert.throws(() => writeFileSync(join(node.stateDir, 'of-another-program'), Buffer.alloc(GIB)), { code: 'ENOSPC' })
   await refusesToStart(node, /disk is full|no space left/i)
+})
+
+test('a full state disk beside empty drives is critical, and fails the probe for writes', mounts, async (t) => {
+  const node = await onVolume(t, 'size=400m')
+  node.env['ANVIL_DATA_DIRS'] = node.drives.join()
+  await node.start()
+  await stores(node, 'kept', body)
+  const filler = join(node.stateDir, 'of-another-program')
+  const { bavail, bsize } = statfsSync(node.stateDir)
+  execFileSync('fallocate', ['-l', String(bavail * bsize - 35 * MIB), filler])
+  const probe = async () => (await fetch(`${node.endpoint}/minio/health/cluster`)).status
+  await until('uploads are refused', async () => (await send(node, 'PUT', 'more', bytes(10))).status === 507)
+  await until('the probe fails', async () => (await probe()) === 503)
+  assert.match((await node.anvil('cluster', 'status')).stdout, /critical[^]*disk of the metadata database/i)
+  rmSync(filler)
+  await until('the probe passes', async () => (await probe()) === 200)
 })
 
 test('a first start says that the volume is too small, has too few inodes, or is read-only', mounts, async (t) => {

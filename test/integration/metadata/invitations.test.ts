@@ -8,11 +8,11 @@ test('a node may use its invitation again, until it is removed', async (t) => {
   t.after(stop)
   const { invitations, nodes } = metadata
   const [digest, nodeId] = [Buffer.alloc(32), 'new' as NodeId]
-  await invitations.add(digest, 60_000, 1)
-  assert.equal(await invitations.use(digest, nodeId), 'valid')
+  await invitations.add(digest, 60_000, 1, 'mark')
+  assert.equal(await invitations.use(digest, nodeId, 'mark'), 'valid')
   await nodes.register({ nodeId, addrs: [], grpcAddr: '', zone: '', version: '' }, 60_000)
-  assert.equal(await invitations.check(digest, nodeId), 'valid')
-  assert.equal(await invitations.use(digest, 'other' as NodeId), 'used')
+  assert.equal(await invitations.check(digest, nodeId, 'mark'), 'valid')
+  assert.equal(await invitations.use(digest, 'other' as NodeId, 'mark'), 'used')
   assert.equal(await nodes.remove(nodeId, true), true)
-  assert.equal(await invitations.check(digest, nodeId), 'removed')
+  assert.equal(await invitations.check(digest, nodeId, 'mark'), 'removed')
 })

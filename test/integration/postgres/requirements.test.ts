@@ -211,9 +211,8 @@ test('the server does not end sessions that are idle or have had an error', asyn
   })
 })
 
-test('a publication FOR ALL TABLES causes a warning, whose advice makes every table changeable', async (t) => {
+test('a publication FOR ALL TABLES leaves every table changeable', async (t) => {
   await sql('CREATE PUBLICATION everything FOR ALL TABLES')
-  await sql(/ALTER TABLE .*/.exec(await start(t))![0])
   assert.doesNotMatch(await start(t), /publication/)
   for (const database of ['global', 'regional']) {
     const { rows } = await sql(

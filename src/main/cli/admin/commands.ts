@@ -18,6 +18,7 @@ export const ONLY_LOOKING: ReadonlySet<string> = new Set([
   'bucket replication',
   'class list',
   'drive list',
+  'invitation list',
   'kms-key list',
   'metadata databases',
   'node list',
@@ -56,6 +57,7 @@ const FILES: { commands: string[]; load: () => Promise<Add> }[] = [
     commands: ['metadata', 'recovery-kit'],
     load: async () => (await import('./metadata/commands.ts')).addMetadataCommands,
   },
+  { commands: ['invitation'], load: async () => (await import('../cluster/invitations.ts')).addInvitationCommands },
   { commands: ['node', 'repair'], load: async () => (await import('./node.ts')).addNodeCommands },
   {
     commands: ['status', 'background', 'scrub'],

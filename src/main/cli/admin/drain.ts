@@ -1,19 +1,17 @@
 /** The `anvil admin drain` commands, which take drives and nodes out of use without losing data. */
-import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
-import { KnownDrives } from '../../cluster/drives/known-drives.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { beginDrain, cancelDrain, driveToDrain, nodeToDrain, type DrainTarget } from '../../admin/drains.ts'
 import { setRate } from '../../admin/rates.ts'
-import { isId128 } from '../../../shared/ids.ts'
+import { shellWord } from '../../../shared/text/shell-word.ts'
 import { drainText, driveName } from '../cluster/table.ts'
 import type { ClusterClient } from '../cluster/grpc-client.ts'
 import { operatorName } from '../operator.ts'
 import { printLine } from '../output.ts'
 import { withProgress } from '../progress.ts'
-import { withNames } from './named.ts'
+import { namedDrive, withNames } from './named.ts'
 import { type GivenRate, RATE_OPTION } from './rate.ts'
 import { ANSWER_MS, type NodeAddress, withMetadata, withOperatedRegion } from './region-metadata.ts'
 
@@ -60,19 +58,14 @@ const findDrive =
   (name: string): Find =>
   async (metadata, stateDir) => {
     const names = await metadata.nodes.names()
-    const drive = await driveToDrain(
-      { metadata },
-      isId128(name) ? name : (names.findDrive(name) ?? KnownDrives.load(stateDir).at(resolve(name))?.driveId),
-    )
+    const drive = await driveToDrain({ metadata }, await namedDrive(metadata, stateDir, name))
     if (drive === undefined)
-      throw new AdminError(
-        `there is no drive ${name}: \`anvil admin drive list\` shows all of them, and a path must be one of this host`,
-      )
+      throw new AdminError(`there is no drive ${name}: \`anvil admin drive list\` shows all of them`)
     const shown = names.drive(drive.drives[0]!.driveId)
     return {
       ...drive,
       shown: `drive ${shown}`,
-      next: `run \`anvil admin drive replace ${shown}\`, and take the disk out`,
+      next: `run \`anvil admin drive replace ${shellWord(shown)}\`, and take the disk out`,
     }
   }
 
@@ -96,16 +89,16 @@ async function run(find: Find, { cancel = false, force = false, wait, rate, ...w
     const name = await withMetadata(async (metadata, stateDir) => {
       const region = { metadata, by: operatorName() }
       const target = await find(metadata, stateDir)
-      if (rate !== undefined) await setRate(region, rate.bytes)
       await cancelDrain(region, target)
+      if (rate !== undefined) await setRate(region, rate.bytes)
       return target.shown
     })
     return printLine(`${name} is used again`)
   }
   await withOperatedRegion(where, async (region, client, stateDir) => {
     const target = await find(region.metadata, stateDir)
-    if (rate !== undefined) await setRate(region, rate.bytes)
     await withNames(region.metadata, () => beginDrain(region, target, force).then(() => []))
+    if (rate !== undefined) await setRate(region, rate.bytes)
     if (!wait)
       return printLine(`${target.shown} takes no new data and is emptied; \`anvil cluster status\` shows how far it is`)
     await untilEmpty(client, target)

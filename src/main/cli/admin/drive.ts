@@ -5,13 +5,17 @@ import { AdminError } from '../../../shared/admin-error.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { type DriveId, isId128 } from '../../../shared/ids.ts'
 import { replaceDrive, takeDriveBack } from '../../admin/losses.ts'
-import { driveIn, drivesOfHost, knownDriveAt } from '../../admin/host-drives.ts'
+import { driveIn, drivesOfHost } from '../../admin/host-drives.ts'
+import { KnownDrives } from '../../cluster/drives/known-drives.ts'
 import { operatorName } from '../operator.ts'
 import { addDriveKindCommand } from './classes/drive-kind.ts'
 import { addDriveChangeCommands } from './drive-changes.ts'
-import { withNames } from './named.ts'
+import { DriveHasMoved, namedDrive, ownNodeId, withNames } from './named.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printJson, printLine, printRows } from '../output.ts'
+
+const NEW_DRIVE =
+  'An empty folder in its place becomes a new drive within seconds if the node runs, and else when it starts.'
 
 export function addDriveCommands(admin: Command): void {
   const drive = admin.command('drive').description('drives of the deployment')
@@ -47,17 +51,19 @@ export function addDriveCommands(admin: Command): void {
 
 async function replace(name: string, force: boolean): Promise<void> {
   await withMetadata(async (metadata, stateDir) => {
-    let driveId = name as DriveId
-    await withNames(metadata, async (names) => {
-      if (!isId128(name)) driveId = (names.findDrive(name) as DriveId | null) ?? knownDriveAt(stateDir, resolve(name))
+    const driveId = await namedDrive(metadata, stateDir, name).catch((error: unknown) => {
+      if (!(error instanceof DriveHasMoved)) throw error
+      KnownDrives.load(stateDir).forget(error.path)
+      printLine(`${error.message}, and stays in use.\n${NEW_DRIVE}`)
+      return null
+    })
+    if (driveId === null) return
+    await withNames(metadata, async () => {
       const cost = await replaceDrive({ metadata, by: operatorName() }, driveId, {
         force,
-        isThere: await drivesOfHost(metadata, stateDir),
+        isThere: await drivesOfHost(metadata, stateDir, await ownNodeId(stateDir)),
       })
-      return [
-        `drive ${driveId} is given up: ${cost}.`,
-        'An empty folder in its place becomes a new drive within seconds if the node runs, and else when it starts.',
-      ]
+      return [`drive ${driveId} is given up: ${cost}.`, NEW_DRIVE]
     })
     // The path may soon have another drive, so this command needs the id.
     printLine(`As long as the old drive has its shards, \`anvil admin drive replace --undo ${driveId}\` uses it again.`)

@@ -6,7 +6,7 @@ import { changeRate, readTime } from './rebalance.ts'
 import { drivesOfHost } from '../../admin/host-drives.ts'
 import { operatorName } from '../operator.ts'
 import { addMaintenanceCommand } from './maintenance.ts'
-import { withNames } from './named.ts'
+import { ownNodeId, withNames } from './named.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printJson, printRows } from '../output.ts'
 
@@ -46,7 +46,8 @@ export function addNodeCommands(admin: Command): void {
             await readmitNode(region, id)
             return [`node ${id} may join again: start it`]
           }
-          const cost = await removeNode(region, id, { force, isThere: await drivesOfHost(metadata, stateDir) })
+          const isThere = await drivesOfHost(metadata, stateDir, await ownNodeId(stateDir))
+          const cost = await removeNode(region, id, { force, isThere })
           return [`node ${id} is removed, and the other nodes disconnect it within seconds: ${cost}`]
         }),
       ),

@@ -69,14 +69,14 @@ async function rebalance({ cancel = false, wait, rate, ...where }: RebalanceOpti
   if (cancel) {
     await withMetadata(async (metadata) => {
       const region = { metadata, by: operatorName() }
-      if (rate !== undefined) await setRate(region, rate.bytes)
       await endRebalancing(region)
+      if (rate !== undefined) await setRate(region, rate.bytes)
     })
     return printLine('no more data moves to even out the drives')
   }
   await withOperatedRegion(where, async (region) => {
-    if (rate !== undefined) await setRate(region, rate.bytes)
     const before = await beginRebalancing(region)
+    if (rate !== undefined) await setRate(region, rate.bytes)
     const percent = (share: number): string => `${Math.round(share * 100)} %`
     if (before.moves.length === 0) return printLine(`nothing to move: drives are ${percent(before.apart)} apart`)
     const least = `at least ${formatBytes(before.leastBytes)} would have to move for all to be equally full`

@@ -3,15 +3,17 @@ import { Argument, type Command } from 'commander'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { formatCount } from '../../../shared/amounts.ts'
 import type { RewrapProgress } from '../../admin/rewrap/rewrap.ts'
+import type { Config } from '../../config/contract.ts'
 import { keepSettings, keptSettings, SECRET_VARIABLES, secretsOf } from '../../config/kept-settings.ts'
 import { isSet } from '../../config/secret-file.ts'
 import { clusterSecrets, encryptionKeys, longSecret } from '../../config/values.ts'
+import { withClient } from '../../postgres/connection.ts'
 import { answer } from '../question.ts'
 import { runningNode } from '../running-node.ts'
 import { printJson, printLine } from '../output.ts'
 import { percentText, withProgress } from '../progress.ts'
 import { noteCommand } from './audited.ts'
-import { requireConfig, withDirectory } from './databases.ts'
+import { requireConfig, withDatabases, withDirectory } from './databases.ts'
 import { withRegion } from './region-metadata.ts'
 
 const FORMS = {
@@ -48,15 +50,40 @@ function show({ json }: { json?: boolean }): void {
 }
 
 async function set(name: (typeof SECRET_VARIABLES)[number]): Promise<void> {
-  const { stateDir } = requireConfig({ mayGenerate: false }).config
+  const { config } = requireConfig({ mayGenerate: false })
+  const { stateDir } = config
   const value = await answer(`${name}: `, true)
   const read = FORMS[name](value)
   if ('must' in read) throw new AdminError(`${name} must be ${read.must}`)
+  if (name === 'ANVIL_SECRET_ENCRYPTION_KEY') await requireNoNeededKeyDropped(config, value)
   keepSettings(stateDir, { ...keptSettings(stateDir), [name]: value })
   const isOverridden = isSet(runningNode(process.env)?.env ?? process.env, name)
   printLine(
     `${name} is kept in ${stateDir}. Restart the node${isOverridden ? `, without ${name} in its environment` : ''}.`,
   )
+}
+
+/** The state folder may hold the only copy of a key. @throws AdminError */
+async function requireNoNeededKeyDropped(config: Config, value: string): Promise<void> {
+  const idsIn = (text = ''): string[] => {
+    const read = encryptionKeys(text)
+    return 'must' in read ? [] : read.value.map(({ id }) => id)
+  }
+  const kept = idsIn(keptSettings(config.stateDir)?.['ANVIL_SECRET_ENCRYPTION_KEY'])
+  const dropped = [...kept, ...config.encryptionKeys.map(({ id }) => id)].filter((id) => !idsIn(value).includes(id))
+  if (dropped.length === 0) return
+  const advice = 'Give both keys as NEW,OLD, until `anvil admin secrets rewrap` says that OLD may go'
+  const { rows } = await withDatabases(({ global }) =>
+    withClient(global, (client) =>
+      client.query<{ key_id: string }>('SELECT key_id FROM encryption_keys WHERE key_id = ANY ($1)', [dropped]),
+    ),
+  ).catch((error: Error) => {
+    throw new AdminError(
+      `the value lacks key ${dropped[0]}, and the database cannot say whether it is needed (${error.message}). ${advice}`,
+    )
+  })
+  if (rows.length > 0)
+    throw new AdminError(`the value lacks key ${rows[0]!.key_id}, which the database still needs. ${advice}`)
 }
 
 async function rewrap(): Promise<void> {

@@ -1,6 +1,7 @@
 /** Decides what a node does with the folder of a drive: open the drive in it, create one, or leave the folder alone. */
 import type { DeploymentId, DriveId, NodeId } from '../../../shared/ids.ts'
 import type { DriveProbe } from '../../../shared/native/drives.ts'
+import { shellWord } from '../../../shared/text/shell-word.ts'
 import type { DriveRecord } from '../../metadata/contract.ts'
 import type { KnownDrives } from './known-drives.ts'
 
@@ -22,7 +23,7 @@ export async function folderVerdict(path: string, found: DriveProbe, owner: Fold
   if (owner.known.at(path) === undefined) return { does: 'create' }
   return refusal(
     `its folder is ${found.state}. Mount its disk. ` +
-      `If the disk is gone for good, run "anvil admin drive replace ${path}"`,
+      `If the disk is gone for good, run "anvil admin drive replace ${shellWord(path)}"`,
   )
 }
 
@@ -37,7 +38,7 @@ async function driveVerdict(
   const registered = (await owner.registered()).find(({ driveId }) => driveId === found.driveId)
   if (registered?.state === 'lost') {
     return refusal(
-      `its folder holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${path}" ` +
+      `its folder holds drive ${found.driveId}, which was given up: "anvil admin drive replace --undo ${shellWord(path)}" ` +
         'uses it and its data again, and an empty folder becomes a new drive',
     )
   }
@@ -49,7 +50,7 @@ async function driveVerdict(
   if (here !== undefined && !isOurs) {
     return refusal(
       `its folder holds drive ${found.driveId}, which this node has never seen, in place of ${here.driveId}: ` +
-        `run "anvil admin drive replace ${path}" if that one is gone for good`,
+        `run "anvil admin drive replace ${shellWord(path)}" if that one is gone for good`,
     )
   }
   return { does: 'open', driveId: found.driveId as DriveId }

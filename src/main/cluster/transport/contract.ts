@@ -28,6 +28,9 @@ export class PeerRefusal extends Error {
   }
 }
 
+/** A peer refuses this node, because an operator has removed this node. */
+export class OwnRemoval extends PeerRefusal {}
+
 /** A peer that has proven that it knows the cluster secret. */
 export interface PeerIdentity {
   nodeId: NodeId

@@ -14,7 +14,7 @@
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { DeploymentId, NodeId } from '../../../shared/ids.ts'
-import { PeerRefusal, type PeerIdentity, type RefusalKind } from './contract.ts'
+import { OwnRemoval, PeerRefusal, type PeerIdentity, type RefusalKind } from './contract.ts'
 import { FrameError, type FrameChannel } from './frames.ts'
 import { HANDSHAKE_STEP_MS, OLDEST_PROTOCOL_VERSION, PROTOCOL_VERSION } from './limits.ts'
 
@@ -279,7 +279,7 @@ function refusedBy(kind: unknown): PeerRefusal {
           'uses (REGIONAL_DATABASE_URL), or that database is away',
       )
     case 'removed':
-      return new PeerRefusal(
+      return new OwnRemoval(
         'removed',
         'refuses this node: it was removed from the cluster. To join again it needs a new identity: stop it, ' +
           'delete ANVIL_STATE_DIR/node.key, and start it',

@@ -9,6 +9,13 @@ export function metadataFindings(facts: HealthFacts): Finding[] {
   const isPlanned = silent.size > 0 && nodes.every((node) => !silent.has(node.nodeId) || isInMaintenance(node))
   const verdicts = protection === null ? [] : [protection.regional, protection.global]
   const found = [...verdicts.flatMap((one) => weakness(one, isPlanned)), ...heldRemoval(holds)]
+  const full = facts.fullDatabaseHost ?? null
+  if (full !== null)
+    found.push({
+      check: 'metadata-full',
+      subject: full,
+      text: `the disk of ANVIL_STATE_DIR on node ${full} is nearly full`,
+    })
   if (databaseAway !== '') found.unshift({ check: 'database-away', subject: self, from: self, text: databaseAway })
   else if (stalledMs > 0)
     found.unshift({

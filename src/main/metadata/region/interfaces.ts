@@ -13,15 +13,30 @@ import type {
 } from '../model.ts'
 import type { JournalEntry, NewJournalEntry } from './journal-model.ts'
 
-export type InvitationState = 'valid' | 'unknown' | 'expired' | 'used' | 'removed'
+export type InvitationState = 'valid' | 'unknown' | 'expired' | 'used' | 'removed' | 'revoked'
+
+export interface ListedInvitation {
+  /** The beginning of its digest, in hex. */
+  id: string
+  state: 'open' | 'used' | 'expired' | 'revoked'
+  expiresMs: number
+  uses: number
+  used: number
+}
 
 export interface InvitationTable {
   /** Resolves with the time at which the invitation expires, by the clock of the database. */
-  add(digest: Buffer, validMs: number, uses: number): Promise<number>
+  add(digest: Buffer, validMs: number, uses: number, secretMark: string): Promise<number>
+  /** Sorted by their expiry. */
+  list(): Promise<ListedInvitation[]>
+  /** Ends the invitation with this id, or with null, all. Resolves with how many had not expired. */
+  revoke(id: string | null): Promise<number>
+  /** Ends the invitations that were made under another cluster secret. Those of earlier versions get this mark. */
+  bindTo(secretMark: string): Promise<void>
   /** A node that has used an invitation may use it again until it is removed: its first attempt may have been cut off. */
-  check(digest: Buffer, nodeId: NodeId): Promise<InvitationState>
+  check(digest: Buffer, nodeId: NodeId, secretMark: string): Promise<InvitationState>
   /** Like `check`, and counts the node as one of the invitation's uses. */
-  use(digest: Buffer, nodeId: NodeId): Promise<InvitationState>
+  use(digest: Buffer, nodeId: NodeId, secretMark: string): Promise<InvitationState>
 }
 
 /** The nodes of the region. Each node holds a lease while it runs. */

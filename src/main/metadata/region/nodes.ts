@@ -6,6 +6,7 @@ import { Names } from '../../../shared/text/names.ts'
 import type { NodeRecord, NodeRegistration, NodeReport, NodeTable } from '../contract.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
+import { REVOKE_INVITATIONS } from './invitations.ts'
 
 const NO_REPORT: NodeReport = { askedMs: null, inUse: [], wanted: null }
 
@@ -185,6 +186,8 @@ export class Nodes implements NodeTable {
          SET removed_ms = ${CLOCK_MS}, process_id = NULL, lease_until_ms = least(lease_until_ms, ${CLOCK_MS})
          WHERE node_id = $1 AND removed_ms IS NULL AND ($2 OR process_id IS NULL OR lease_until_ms < ${CLOCK_MS})
          RETURNING node_id
+       ), revoked AS (
+         ${REVOKE_INVITATIONS} AND EXISTS (SELECT FROM removed)
        ), lost AS (
          UPDATE drives SET state = 1, lost_with_node = true WHERE state = 0 AND node_id IN (SELECT node_id FROM removed)
        ) SELECT EXISTS (SELECT FROM nodes WHERE node_id = $1 AND removed_ms IS NULL), EXISTS (SELECT FROM removed)`,

@@ -22,9 +22,10 @@ export type RegionMetadata = MetadataPart<{
   dataMoves: 'rate' | 'rates' | 'setRate' | 'setWindow' | 'removeWindow' | 'rebalancing' | 'endRebalancing' | 'repair'
   groups: 'ofPartition' | 'onDrives' | 'bytesOnDrives' | 'belowFull' | 'withoutDrives' | 'fullCopyBytes'
   classes: 'list' | 'set' | 'remove' | 'earlierNodes' | 'space'
+  invitations: 'list' | 'revoke'
   partitionReports: 'exchange'
   healthTable: 'report' | 'reports' | 'queuedBlobs' | 'removalHolds'
-  blobs: 'ofGroup'
+  blobs: 'hasReferenced'
   repairs: 'backlog'
   buckets: 'usage'
   journal: 'add'
@@ -75,16 +76,17 @@ export function wholeRegion(
     dataMoves: dataMovesOf(region),
     groups: groupsOf(region),
     classes: classesOf(region),
+    invitations: first.invitations,
     partitionReports: first.partitionReports,
     healthTable: healthOf(region),
     blobs: {
-      async ofGroup(pgId, after, limit) {
+      async hasReferenced(pgId) {
         const { metadata } = databases.get(databaseOf(pgId))!
         // Fail at once if the group's database is unreachable, instead of waiting for a timeout. Callers may still ask
         // about such a group, because with `tolerant`, lists of groups include cached answers.
         if (tolerant && metadata !== first && metadata.health().state === 'away')
           throw new AnvilError('MetadataUnavailable', `database ${databaseOf(pgId)} is away`)
-        return metadata.blobs.ofGroup(pgId, after, limit)
+        return metadata.blobs.hasReferenced(pgId)
       },
     },
     repairs: {

@@ -100,6 +100,11 @@ export class Blobs implements BlobTable {
     return rows.map(blobOf)
   }
 
+  async hasReferenced(pgId: PgId): Promise<boolean> {
+    const first = 'SELECT 1 FROM blobs WHERE pg_id = $1 AND refs > 0 ORDER BY bucket_id, blob_id LIMIT 1'
+    return (await this.#background.query(first, [pgId])).length > 0
+  }
+
   async ofGroup(pgId: PgId, after: { bucketId: BucketId; blobId: BlobId } | null, limit: number): Promise<BlobRow[]> {
     // The index of `blobs` begins with `bucket_id`, but this query names only a group. Sorting in index order lets
     // Postgres use the index anyway, with one lookup for each bucket (a skip scan).

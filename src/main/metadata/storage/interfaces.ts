@@ -42,6 +42,8 @@ export interface BlobTable {
     missing: MissingShard[],
     under?: DatabaseIdentity,
   ): Promise<boolean>
+  /** Whether a group has a blob that is no garbage. */
+  hasReferenced(pgId: PgId): Promise<boolean>
   /** One page of a group's blobs, sorted by bucket id and blob id. Includes blobs without references. */
   ofGroup(pgId: PgId, after: { bucketId: BucketId; blobId: BlobId } | null, limit: number): Promise<BlobRow[]>
 }

@@ -7,6 +7,7 @@ import type { DriveId } from '../../../shared/ids.ts'
 import { MAX_DRIVES_PER_NODE } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
+import { shellWord } from '../../../shared/text/shell-word.ts'
 import { noteOperator } from '../../admin/journal.ts'
 import { replaceDrive } from '../../admin/losses.ts'
 import { markAdded } from '../../cluster/drives/added-mark.ts'
@@ -23,6 +24,7 @@ import { checkLimits } from '../host-checks.ts'
 
 export interface DriveChangesOptions {
   config: Config
+  nodeId: string
   native: Native
   drives: LocalDrives
   region: RegionMetadata
@@ -164,12 +166,19 @@ export class DriveChanges {
     const driveId = KnownDrives.load(config.stateDir).at(path)?.driveId
     const record = (await metadata.drives.list()).find((one) => one.driveId === driveId)
     if (driveId === undefined || record?.state !== 'active') return null
+    if (record.nodeId !== this.#options.nodeId) {
+      // The disk has moved to another host, where it stays in use.
+      KnownDrives.load(config.stateDir).forget(path)
+      return null
+    }
     const isThere = new Map([[driveId, drives.readable.includes(driveId)]])
     try {
       return { driveId, cost: await replaceDrive({ metadata, by }, driveId, { force: false, isThere }) }
     } catch (error) {
       if (!(error instanceof AdminError)) throw error
-      throw new AdminError(error.message.replace('use --force', `run \`anvil admin drive replace --force ${path}\``))
+      throw new AdminError(
+        error.message.replace('use --force', `run \`anvil admin drive replace --force ${shellWord(path)}\``),
+      )
     }
   }
 

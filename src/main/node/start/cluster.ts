@@ -2,6 +2,8 @@
 import { driveShare } from '../../config/drive-share.ts'
 import { databaseOf } from '../../../shared/ids.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { OwnRemoval } from '../../cluster/transport/contract.ts'
+import { removedNode } from '../removed-node.ts'
 import { watchClasses, type ClassWatch } from '../../cluster/class-watch.ts'
 import { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import { RegionWatch } from '../../cluster/region-watch.ts'
@@ -89,6 +91,13 @@ export async function joinCluster(node: NodeProcess, station: NodeStation, store
     await joinPeers({ ...peerOptions, port: peerPort, local: drives, metadata: storage.metadata, news: watch }),
     (part) => part.close(),
   )
+  // A removed node is cut off from the embedded Postgres, so its lease cannot tell it. Only the database's host counts,
+  // because the other nodes may hear later that a removal was undone.
+  peers.transport.on('problem', (peer, refusal) => {
+    const { host } = station.mirrorParts.place
+    if (refusal instanceof OwnRemoval && host !== null && peer.endsWith(host))
+      node.fail(removedNode(nodeId, config.stateDir))
+  })
   const classes = parts.add(
     'storage classes',
     watchClasses({

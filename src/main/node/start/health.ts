@@ -2,6 +2,7 @@
 import { AnvilError } from '../../../shared/errors.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
 import { PLAIN_LAYOUT, usesKinds } from '../../../shared/s3/storage-classes.ts'
+import { isDatabaseFull } from '../../postgres/embedded/room.ts'
 import { unseenDrives } from '../../cluster/unseen-drives.ts'
 import { OwnChecks, type OwnFacts } from '../../health/checks/own.ts'
 import type { LiveFacts } from '../../health/facts.ts'
@@ -65,6 +66,7 @@ export function watchHealth(
       isQuiet: () => cluster.watch.quiet,
       live: () => liveFacts(node, storage, cluster, own),
       refreshLive: () => refreshLive(node),
+      refreshInOutage: async () => node.state.mirror?.refreshRestoreHosts(),
     }),
     (part) => Promise.resolve(part.stop()),
   )
@@ -121,6 +123,7 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
     refusesUnprotected: view().everTwoDrives && !config.allowUnprotectedWrites,
     // The mirror's reason says more, and what to do.
     databaseAway: failure && (obstacle || failure),
+    fullDatabaseHost: fullDatabaseHost(node),
     protection: state.mirror?.verdicts() ?? null,
     standbys: state.mirror?.primary() ?? null,
     isServing: state.isServing,
@@ -132,6 +135,16 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
       { ...ownFacts(node, cluster, lines), slowLinks: slow.links, ...(failure === '' ? {} : { tasks: [] }) },
       monotonicMs(),
     ),
+  }
+}
+
+function fullDatabaseHost({ config, gate, state, nodeId, logger }: NodeProcess): LiveFacts['fullDatabaseHost'] {
+  try {
+    const isFull = config.globalDatabaseUrl === null && isDatabaseFull(config.stateDir, gate)
+    return isFull ? (state.mirror?.primary()?.host ?? nodeId) : null
+  } catch (error) {
+    logger.debug({ err: error }, 'the free space of the state folder is not known')
+    return null
   }
 }
 

@@ -9,7 +9,7 @@ const RETRY_MS = 5000
 
 /** @throws AnvilError MetadataUnavailable */
 export async function followNodes(
-  { node, news }: MirrorParts,
+  { node, news, place }: MirrorParts,
   { membership, registered }: Peers,
   deploymentId: DeploymentId,
 ): Promise<{ stop(): void }> {
@@ -34,6 +34,8 @@ export async function followNodes(
       if (changes.size > 0) cluster.begin(deploymentId)
       cluster.setNodes(Object.fromEntries(changes))
       changes.clear()
+      const hasPeer = membership.members.some(({ nodeId, state }) => nodeId !== self && state === 'alive')
+      if (hasPeer && place.host !== null) cluster.update({ region: node.config.region })
     } catch (error) {
       logger.warn({ err: error }, 'the list of the other nodes could not be written to the state folder')
       timer = setTimeout(write, RETRY_MS).unref()

@@ -88,10 +88,15 @@ async function findDatabases(node: NodeProcess, station: NodeStation, waiting: (
   const { content, nodeIds } = host.cluster
   if (content === null) return place.open(signal)
   refuseKnownCopy(config.stateDir, node.nodeId)
+  if (place.host !== null && nodeIds.length > 0 && (content.region ?? config.region) !== config.region)
+    throw new StartError([
+      `REGION is ${config.region}, but the cluster of this node is in region ${content.region}: correct or remove REGION`,
+    ])
   const isNeeded = place.host === null ? content.isMirrored : nodeIds.length > 0 || place.isLost
   if (isNeeded) await station.earlyDrives.start(content.deploymentId)
   await station.peerPort(content.deploymentId)
-  if (!isNeeded) return place.open(signal)
+  // A host that is still alone may have invited another one before this start.
+  if (!isNeeded) return place.open(signal).then(() => place.offer())
   waiting()
   // A restore may have replaced this node's database while the node was off.
   await news.ask()

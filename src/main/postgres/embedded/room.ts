@@ -17,6 +17,9 @@ export function isShortOfRoom(stateDir: string): boolean {
   return freeBytes < Math.min(RESERVE_BYTES, totalBytes / 10)
 }
 
+export const isDatabaseFull = (stateDir: string, { room }: DatabaseGate): boolean =>
+  room === 'here' ? isShortOfRoom(stateDir) : room === 'short'
+
 /**
  * Returns a function that throws AnvilError InsufficientStorage while the volume of the database is nearly full. That
  * is the volume of `stateDir`, unless another node runs the database.
@@ -27,7 +30,7 @@ export function databaseRoomCheck(stateDir: string, gate: DatabaseGate): () => v
   return () => {
     const nowMs = performance.now()
     if (nowMs - checkedMs >= CACHE_MS) {
-      isFull = gate.room === 'here' ? isShortOfRoom(stateDir) : gate.room === 'short'
+      isFull = isDatabaseFull(stateDir, gate)
       checkedMs = nowMs
     }
     if (isFull)

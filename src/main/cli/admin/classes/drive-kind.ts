@@ -1,12 +1,9 @@
 /** The `anvil admin drive set-kind` command. */
-import { resolve } from 'node:path'
 import { Argument, type Command } from 'commander'
-import { type DriveId, isId128 } from '../../../../shared/ids.ts'
 import { DRIVE_KINDS, type DriveKind } from '../../../../shared/s3/storage-classes.ts'
 import { setDriveKind } from '../../../admin/drive-kinds.ts'
-import { knownDriveAt } from '../../../admin/host-drives.ts'
 import { operatorName } from '../../operator.ts'
-import { withNames } from '../named.ts'
+import { namedDrive, withNames } from '../named.ts'
 import { withMetadata } from '../region-metadata.ts'
 
 export function addDriveKindCommand(drive: Command): void {
@@ -17,11 +14,8 @@ export function addDriveKindCommand(drive: Command): void {
     .argument('<drives...>', 'each as HOST:/PATH, as a path of this host, or by its id')
     .action((kind: DriveKind | 'auto', given: string[]) =>
       withMetadata((metadata, stateDir) =>
-        withNames(metadata, async (names) => {
-          const driveIds = given.map(
-            (name) =>
-              (isId128(name) ? name : (names.findDrive(name) ?? knownDriveAt(stateDir, resolve(name)))) as DriveId,
-          )
+        withNames(metadata, async () => {
+          const driveIds = await Promise.all(given.map((name) => namedDrive(metadata, stateDir, name)))
           const drives = await setDriveKind({ metadata, by: operatorName() }, driveIds, kind === 'auto' ? null : kind)
           return drives.map((one) => `drive ${one.driveId} is ${one.kind ?? 'of no known kind'}`)
         }),
