@@ -70,7 +70,15 @@ function timeOrderedId(nowMs: number): string {
 
 export const newBlobId = (nowMs = Date.now()): BlobId => timeOrderedId(nowMs) as BlobId
 export const newUploadId = (nowMs = Date.now()): UploadId => timeOrderedId(nowMs) as UploadId
-export const newVersionId = (nowMs = Date.now()): VersionId => timeOrderedId(nowMs) as VersionId
+
+let lastVersion = { ms: 0, count: 0 }
+
+/** The ids of one thread also rise within a millisecond, by a counter in their next 12 bits. Listings rely on that. */
+export function newVersionId(nowMs = Date.now()): VersionId {
+  lastVersion = { ms: nowMs, count: nowMs === lastVersion.ms ? Math.min(lastVersion.count + 1, 0xfff) : 0 }
+  const id = timeOrderedId(nowMs)
+  return (id.slice(0, 13) + lastVersion.count.toString(16).padStart(3, '0') + id.slice(16)) as VersionId
+}
 
 /** When the id of a blob was made, in milliseconds since 1970. */
 export const timeOfBlob = (blobId: BlobId): number => Number.parseInt(blobId.slice(0, 12), 16)

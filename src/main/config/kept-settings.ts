@@ -3,6 +3,7 @@
  * joined by a token, and those of `anvil admin secrets set`. The environment overrides them.
  */
 import { join } from 'node:path'
+import { AdminError } from '../../shared/admin-error.ts'
 import { readSecrets, type GeneratedSecrets } from '../secrets/generated.ts'
 import { readStateFile, writeStateFile } from '../secrets/state-file.ts'
 import type { Config } from './contract.ts'
@@ -55,9 +56,15 @@ export function withKeptSettings(given: Environment, stateDir: string): Environm
   return { ...merged, GLOBAL_DATABASE_URL: urls?.global, REGIONAL_DATABASE_URL: urls?.regional }
 }
 
-/** cluster/known-cluster.ts writes this file. */
-const regionOfCluster = (stateDir: string): string | undefined =>
-  readStateFile<{ region?: string }>(join(stateDir, 'cluster.json'), () => true)?.region
+/** cluster/known-cluster.ts writes this file, and reports damage. Commands such as `secrets show` must work without it. */
+function regionOfCluster(stateDir: string): string | undefined {
+  try {
+    return readStateFile<{ region?: string }>(join(stateDir, 'cluster.json'), () => true)?.region
+  } catch (error) {
+    if (error instanceof AdminError) return undefined
+    throw error
+  }
+}
 
 /** Whether the operator has named other servers since the node has learned of the place. */
 export function isOverridden({ place, replaces }: KeptPlace, env: Environment): boolean {

@@ -71,7 +71,7 @@ export interface HubRequest {
   /** Reads the body. */
   text(): Promise<string>
   /** Lists one page of a folder without a check of permissions. The caller must never see the result. */
-  list: (prefix: string, after: string, limit: number) => Promise<{ key: string; modifiedMs?: number }[]>
+  list: (prefix: string, after: string, limit: number) => Promise<string[]>
   /** Runs GetObject or HeadObject for the caller, with these headers. @throws S3Error, AnvilError */
   read(method: string, key: string, headers?: Record<string, string>): Promise<Answer>
 }

@@ -70,9 +70,9 @@ async function listPage(
   { directory, store }: CallComponents,
   bucketName: string,
   page: { prefix: string; after: string; limit: number },
-): Promise<{ key: string; modifiedMs?: number }[]> {
+): Promise<string[]> {
   const bucket = await directory.bucket(bucketName)
   if (bucket === null) return []
   const { entries } = await store.listObjects({ bucketId: bucket.id, delimiter: '/', ...page })
-  return entries.map((entry) => (entry.kind === 'prefix' ? { key: entry.prefix } : entry))
+  return entries.map((entry) => (entry.kind === 'prefix' ? entry.prefix : entry.key))
 }

@@ -32,7 +32,7 @@ const NEW_TOKEN = 'make a new one with `anvil cluster invite`'
 const REFUSALS = {
   unknown: `this cluster does not know the token: ${NEW_TOKEN}`,
   expired: `the token has expired: ${NEW_TOKEN}`,
-  revoked: `the token was revoked by a command, the removal of a node, or a new cluster secret: ${NEW_TOKEN}`,
+  revoked: `the token was revoked by a command, the removal of a node, or a new secret: ${NEW_TOKEN}`,
   used: `the token has been used already: ${NEW_TOKEN}`,
   removed: 'this node was removed from the cluster: empty ANVIL_STATE_DIR, and use a new token',
 }
@@ -43,7 +43,8 @@ export class Inviter {
 
   constructor(options: InviterOptions) {
     this.#options = options
-    this.#secretMark = markOfSecret(`${options.deploymentId} ${options.node.config.clusterSecrets.join()}`)
+    // With the random encryption key in it, a reader of the database cannot use the mark to guess a weak secret.
+    this.#secretMark = markOfSecret(JSON.stringify(secretsOf(options.node.config)))
   }
 
   async start(): Promise<void> {
@@ -51,9 +52,7 @@ export class Inviter {
     // Each use of a token compares the marks too, so the node can start without this.
     await metadata.invitations
       .bindTo(this.#secretMark)
-      .catch((error: unknown) =>
-        node.logger.warn({ err: error }, 'the invitations were not compared with the cluster secret'),
-      )
+      .catch((error: unknown) => node.logger.warn({ err: error }, 'the invitations were not compared with the secrets'))
     await this.#options.transport.handleGuests(async (from, body) =>
       Buffer.from(JSON.stringify(await this.#answer(from, body))),
     )

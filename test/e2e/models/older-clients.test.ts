@@ -120,16 +120,6 @@ describe('the routes', () => {
     assert.doesNotMatch(await anvilSays(node, ['models', 'ls', 'anvil://models']), /closed|gpt2 /)
   })
 
-  test('a later folder with another case does not take the name of a model', async () => {
-    writeFolder(node, 'small', { file: 'text' })
-    for (const name of ['Vendor/Model', 'other/model']) await push('small', name)
-    await anvilSays(node, ['cp', '--recursive', 'anvil://models/models/other/', 'anvil://models/models/vendor/'])
-    const headers = { authorization: `Bearer ${(await anvilSays(node, ['token'])).trim()}` }
-    for (const name of ['Vendor/Model', 'VENDOR/model'])
-      assert.partialDeepStrictEqual(await (await ask(`api/models/${name}`, { headers })).json(), { id: 'Vendor/Model' })
-    assert.equal((await ask('vendor/model/resolve/main/file', { headers })).status, 409)
-  })
-
   test('a pushed file does not get the tags of the same bytes in another model', async () => {
     const s3 = node.s3()
     const Tagging = { TagSet: [{ Key: 'expire', Value: 'soon' }] }

@@ -206,12 +206,14 @@ test('a key that expires loses its events and its trace, and is listed as expire
     assert.equal(await program.exit, 0, program.printed)
   }
   const keys = ['--access-key', brief.accessKeyId, '--secret-key', brief.secretAccessKey]
-  await svcacct('add', 'anvil', reader.credentials.accessKeyId, ...keys, '--expiry', '2099-01-01')
+  await svcacct('add', 'anvil', reader.credentials.accessKeyId, ...keys)
   using listener = await listen('/', {}, brief)
   using trace = await listen('/minio/admin/v3/trace', { threshold: '1h' }, brief)
   assert.deepEqual([listener.response.statusCode, trace.response.statusCode], [200, 200])
   await withClient(clientConfigOfUrl(reader.env['GLOBAL_DATABASE_URL']!), (client) =>
-    client.query('UPDATE apps SET expires_at = now() WHERE client_id = $1', [brief.accessKeyId]),
+    client.query('UPDATE apps SET expires_at = now(), disabled = true, inactive = false WHERE client_id = $1', [
+      brief.accessKeyId,
+    ]),
   )
   await until('both streams end', () => listener.ended !== null && trace.ended !== null)
   assert.match(await reader.admin('app', 'list'), /^brief-account .* expired$/m)

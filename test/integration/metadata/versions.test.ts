@@ -292,6 +292,25 @@ test('a page after a marker whose version is gone leaves out nothing', async () 
   )
 })
 
+test('a page after a deleted marker has the older versions, also of writes in one millisecond', async () => {
+  const bucketId = await t.bucket()
+  await t.metadata.buckets.setVersioning(bucketId, 'Enabled')
+  const put = (i: number) => t.metadata.objects.put(inlineRecord(bucketId, 'k', `${i}`), {}, [])
+  await put(0)
+  await Promise.all(Array.from({ length: 12 }, (_, i) => put(i)))
+  const idsAfter = async (marker = {}) => {
+    const request = { bucketId, prefix: '', delimiter: '', keyAfter: '', limit: 20, ...marker }
+    return (await t.metadata.versions.list(request)).entries.map((one) =>
+      one.kind === 'prefix' ? null : one.versionId,
+    )
+  }
+  const ids = await idsAfter()
+  for (const at of [2, 5, 12]) {
+    await t.metadata.objects.delete(bucketId, 'k', {}, { id: ids[at]!, bypassGovernance: false })
+    assert.deepEqual(await idsAfter({ keyAfter: 'k', versionAfter: ids[at] }), ids.slice(at + 1))
+  }
+})
+
 test('a bucket with versions or delete markers is not empty', async () => {
   const bucket = await t.bucket()
   await t.metadata.buckets.setVersioning(bucket, 'Enabled')

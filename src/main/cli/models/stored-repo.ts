@@ -68,9 +68,9 @@ export async function repoNamed(
         folders.get(prefix)!.push(...page.prefixes)
     }
     const later = folders.get(prefix)!.filter((key) => key > after)
-    return later.slice(0, limit).map((key) => ({ key }))
+    return later.slice(0, limit)
   }
-  const names = ((await spellingsOf(asGiven, list).catch(unlessRefused))?.found ?? []).map((repo) => repo.name)
+  const names = ((await spellingsOf(asGiven, list).catch(unlessRefused)) ?? []).map((repo) => repo.name)
   return names.length === 0 || names.includes(name) ? asGiven : new StoredRepo(client, place, kind, names[0]!)
 }
 

@@ -8,7 +8,7 @@ import { decodePath } from '../../s3/percent.ts'
 import { Manifests, readRefs } from './documents.ts'
 import { fileKey, hashOf, isRepoName, isSha1, lfsPointer, manifestKey, refsKey } from './layout.ts'
 import type { Manifest, Refs, Repo, StoredFile } from './layout.ts'
-import { firstSpelling } from './spellings.ts'
+import { spellingsOf } from './spellings.ts'
 
 const REPO = '(?<name>(?:[^/]+/)?[^/]+)'
 const API = `^api/(?:models|(?<dataset>datasets))/${REPO}`
@@ -50,14 +50,18 @@ async function answer(request: HubRequest, manifests: Manifests): Promise<Answer
   if (route === undefined) throw new S3Error('NotFound', 404, 'This hub has no such route.')
   const repo: Repo = { kind: dataset === undefined ? 'model' : 'dataset', name: decodePath(name) }
   if (!isRepoName(repo.name)) throw repoNotFound()
-  const { first, isShadow } = await firstSpelling(repo, request.list)
-  if (!isShadow) return repoAnswer(request, manifests, first ?? repo, { action, revision, path })
-  await refsOf(request, repo)
-  throw new S3Error(
-    'AmbiguousName',
-    409,
-    'The bucket has an older repository whose name differs only in case. Remove one of them.',
-  )
+  const answerFor = (one: Repo): Promise<Answer | null> =>
+    repoAnswer(request, manifests, one, { action, revision, path }).catch((error: unknown) => {
+      if (error instanceof S3Error && error.code === 'RepoNotFound') return null
+      throw error
+    })
+  const exact = await answerFor(repo)
+  if (exact !== null) return exact
+  for (const other of await spellingsOf(repo, request.list)) {
+    const answered = other.name === repo.name ? null : await answerFor(other)
+    if (answered !== null) return answered
+  }
+  throw repoNotFound()
 }
 
 async function repoAnswer(request: HubRequest, manifests: Manifests, repo: Repo, asked: Asked): Promise<Answer> {

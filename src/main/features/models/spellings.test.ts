@@ -6,12 +6,12 @@ import { spellingsOf } from './spellings.ts'
 async function search(stored: string[], name: string) {
   const keys = ['models/-/', ...new Set(stored.map((one) => `models/-/${one}/`))].toSorted()
   let listed = 0
-  const { found, isComplete } = await spellingsOf({ kind: 'model', name }, (prefix, after, limit) => {
+  const found = await spellingsOf({ kind: 'model', name }, (prefix, after, limit) => {
     const page = (prefix === 'models/' ? keys.slice(0, 1) : keys.slice(1)).filter((key) => key > after).slice(0, limit)
     listed += page.length
-    return Promise.resolve(page.map((key) => ({ key })))
+    return Promise.resolve(page)
   })
-  return { names: found.map((repo) => repo.name), isComplete, listed }
+  return { names: found.map((repo) => repo.name), listed }
 }
 
 test('all spellings of a name are found, and nothing else', async () => {
@@ -27,7 +27,7 @@ test('all spellings of a name are found, and nothing else', async () => {
 test('a missing name lists few of 10,000 folders', async () => {
   const stored = Array.from({ length: 10_000 }, (_, i) => `model-${i}`)
   for (const name of ['zebra', 'model', 'model-x']) {
-    const { names, isComplete, listed } = await search(stored, name)
-    assert.deepEqual([names, isComplete, listed < 100], [[], true, true])
+    const { names, listed } = await search(stored, name)
+    assert.deepEqual([names, listed < 100], [[], true])
   }
 })

@@ -32,13 +32,17 @@ export class OptionalHeaders {
       (one) => performance.now() - (this.#refusedMs.get(kindOf(one)) ?? -Infinity) > REMEMBERED_MS,
     )
     const choices = [all, ...(all.length > 1 ? all.toReversed().map((one) => [one]) : []), []]
+    // A policy may concern only this key, so its refusal is not remembered.
+    let isByPolicy = false
     for (const headers of choices) {
       try {
         await put(Object.fromEntries(headers))
       } catch (error) {
-        if (headers.length > 0 && isRefusal(error)) continue
-        throw error
+        if (headers.length === 0 || !isRefusal(error)) throw error
+        isByPolicy ||= error.status === 403
+        continue
       }
+      if (isByPolicy) return
       for (const one of all) if (!headers.includes(one)) this.#refusedMs.set(kindOf(one), performance.now())
       return
     }
@@ -47,5 +51,5 @@ export class OptionalHeaders {
 
 const kindOf = ([name, value]: Header): string => (name === CLASS ? value : name)
 
-const isRefusal = (error: unknown): boolean =>
+const isRefusal = (error: unknown): error is S3Failure =>
   error instanceof S3Failure && REFUSALS.has(error.status) && !TRANSIENT.has(error.code)

@@ -49,6 +49,7 @@ const put = (key: string, text: string): Promise<string | null> =>
       key,
       size: text.length,
       headers: { 'content-encoding': 'gzip' },
+      storageClass: 'STANDARD',
       userMetadata: {},
       tags: {},
       retention: null,

@@ -119,12 +119,12 @@ async function sequenceAfterDeleted(pool: Pool, bucketId: number, key: string, i
   if (madeMs < FIRST_ID_MS) return CURRENT
   // A version is committed a little after its id is made. So ids are compared with ids, where they have a time.
   const idMs = `('x' || encode(substr(uuid_send(version_id), 1, 6), 'hex'))::bit(48)::int8`
-  const isOlder = `CASE WHEN abs(${idMs} - modified_ms) < ${ID_SKEW_MS} THEN ${idMs} ELSE modified_ms END <= $3`
+  const isOlder = `CASE WHEN abs(${idMs} - modified_ms) < ${ID_SKEW_MS} THEN version_id < $4 ELSE modified_ms <= $3 END`
   const ofKey = 'bucket_id = $1 AND key = $2'
   const [row] = await pool.query<[isCurrentOlder: boolean | null, newest: number | null, firstOlder: number | null]>(
     `SELECT (SELECT ${isOlder} FROM objects WHERE ${ofKey}), (SELECT min(sequence) FROM object_versions WHERE ${ofKey}),
        (SELECT sequence FROM object_versions WHERE ${ofKey} AND ${isOlder} ORDER BY sequence LIMIT 1)`,
-    [bucketId, key, madeMs],
+    [bucketId, key, madeMs, id],
   )
   const [isCurrentOlder, newest, firstOlder] = row!
   return (isCurrentOlder ?? firstOlder === newest) ? CURRENT : (firstOlder ?? Number.MAX_SAFE_INTEGER)

@@ -31,7 +31,7 @@ export interface InvitationTable {
   list(): Promise<ListedInvitation[]>
   /** Ends the invitation with this id, or with null, all. Resolves with how many had not expired. */
   revoke(id: string | null): Promise<number>
-  /** Ends the invitations that were made under another cluster secret. Those of earlier versions get this mark. */
+  /** Ends the invitations that were made under other secrets. Those of earlier versions get this mark. */
   bindTo(secretMark: string): Promise<void>
   /** A node that has used an invitation may use it again until it is removed: its first attempt may have been cut off. */
   check(digest: Buffer, nodeId: NodeId, secretMark: string): Promise<InvitationState>

@@ -20,7 +20,8 @@ export const START_MS = 1_800_000
 const STALL_MS = 30_000
 const QUERY_MS = 15_000
 const VERIFY_KBPS = 64 * 1024
-const DATA_CORRUPTED = 'XX001'
+/** A wrong checksum, an error of the disk, and a file that may not be read. */
+const DAMAGE_STATES = new Set(['XX001', '58030', '42501'])
 
 export abstract class StandbyServer {
   readonly postgres: ScratchServer
@@ -28,7 +29,7 @@ export abstract class StandbyServer {
   timeline: number
   /** Set when a promotion begins. The server can follow no primary afterwards. */
   isPromoted = false
-  /** Whether `verify` has found a page with a wrong checksum. */
+  /** Whether `verify` has found a page that is wrong, or cannot be read. */
   isDamaged = false
   /** When the last `verify` has ended, or the server was built. Infinity while one runs. */
   verifiedMs = performance.now()
@@ -126,7 +127,7 @@ export abstract class StandbyServer {
     this.verifiedMs = Number.POSITIVE_INFINITY
     withBaseBackup(this.connection, VERIFY_KBPS, ({ end }) => end, { isDiscarded: true })
       .catch((error: unknown) => {
-        this.isDamaged = sqlState(error) === DATA_CORRUPTED
+        this.isDamaged = DAMAGE_STATES.has(sqlState(error) ?? '')
         logger.info({ reason: (error as Error).message }, 'the pages of the standby were not verified')
       })
       .finally(() => (this.verifiedMs = performance.now()))

@@ -40,6 +40,8 @@ const PRIMARY_FACTS = `SELECT ${SERVER_START} AS start, ${LIMITS} AS limits, ${S
 
 /** How long a standby may take to connect to a new primary by itself. */
 const REJOIN_MS = 3000
+/** The pages of a folder that was kept are verified after this time, when the reboots of an update are over. */
+const VERIFY_KEPT_MS = 600_000
 
 export class StreamingStandby extends StandbyServer {
   /** When the primary was started that this server follows. */
@@ -83,6 +85,7 @@ export class StreamingStandby extends StandbyServer {
         await standby.remove()
         throw error
       }
+      if (kept !== null) standby.verifiedMs -= node.config.replayCheckMs - VERIFY_KEPT_MS
       node.logger.info({ isCopied: kept === null }, 'this node keeps a standby of the database')
       return standby
     })
