@@ -25,8 +25,14 @@ export interface AppSummary {
   state: 'active' | 'disabled' | 'user-disabled' | 'expired'
 }
 
+/** A service account of the root has its expiry in a policy (features/minio-admin/service-accounts.ts). */
+const HAS_EXPIRED_BY_POLICY = `EXISTS (
+  SELECT FROM inline_policies p, substring(p.document FROM '"aws:CurrentTime": *"([^"]+)"') AS expiry
+  WHERE p.identity_id = a.user_id AND p.name = 'minio-expiry'
+    AND CASE WHEN pg_input_is_valid(expiry, 'timestamptz') THEN expiry::timestamptz <= now() END)`
+
 /** SQL for the state of the access key with the table alias `a`. */
-const KEY_STATE = `CASE WHEN a.expires_at <= now() THEN 'expired'
+const KEY_STATE = `CASE WHEN a.expires_at <= now() OR ${HAS_EXPIRED_BY_POLICY} THEN 'expired'
   WHEN (SELECT disabled FROM identities WHERE id = a.user_id) THEN 'user-disabled'
   WHEN ${KEY_IS_DISABLED} THEN 'disabled' ELSE 'active' END`
 

@@ -85,7 +85,13 @@ async function admit(components: HandlerComponents, request: ClientRequest, path
     },
     async callerNow() {
       const again = await authenticate(head, query, signaturesNow({ signatures, query, directory, now }))
-      const permissions = iamCallerOf(again.caller, again, { head, region, signatures, clientAddress })
+      // Conditions on the time count from now. The expiry of a service account of the root is one.
+      const permissions = iamCallerOf(again.caller, again, {
+        head,
+        region,
+        signatures: { nowMs: now() },
+        clientAddress,
+      })
       return { caller: again.caller!, permissions }
     },
     requireClient() {

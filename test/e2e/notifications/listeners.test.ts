@@ -5,7 +5,6 @@ import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import { after, test } from 'node:test'
-import { clientConfigOfUrl, withClient } from '../../../src/main/postgres/connection.ts'
 import { MAX_LISTENERS_PER_CLIENT } from '../../../src/shared/limits.ts'
 import { tarOf } from '../../support/archives.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -200,24 +199,30 @@ test('the permission is needed at the start, and all the time', async () => {
 })
 
 test('a key that expires loses its events and its trace, and is listed as expired', { skip: withoutMc }, async () => {
-  const brief = { accessKeyId: 'brief-account', secretAccessKey: 'brief-account-secret' }
-  const svcacct = async (...args: string[]) => {
-    using program = mc(reader, 'admin', 'user', 'svcacct', ...args)
+  const accesskey = async (...args: string[]) => {
+    using program = mc(reader, 'admin', 'accesskey', ...args)
     assert.equal(await program.exit, 0, program.printed)
   }
-  const keys = ['--access-key', brief.accessKeyId, '--secret-key', brief.secretAccessKey]
-  await svcacct('add', 'anvil', reader.credentials.accessKeyId, ...keys)
-  using listener = await listen('/', {}, brief)
-  using trace = await listen('/minio/admin/v3/trace', { threshold: '1h' }, brief)
-  assert.deepEqual([listener.response.statusCode, trace.response.statusCode], [200, 200])
-  await withClient(clientConfigOfUrl(reader.env['GLOBAL_DATABASE_URL']!), (client) =>
-    client.query('UPDATE apps SET expires_at = now(), disabled = true, inactive = false WHERE client_id = $1', [
-      brief.accessKeyId,
-    ]),
-  )
-  await until('both streams end', () => listener.ended !== null && trace.ended !== null)
-  assert.match(await reader.admin('app', 'list'), /^brief-account .* expired$/m)
-  assert.match((await reader.anvil('admin', 'app', 'enable', '--app', brief.accessKeyId)).stderr, /has expired/)
+  await write('PUT', '/expiring')
+  await iam('CreateUser', { UserName: 'parent' })
+  await allow('parent', { Effect: 'Allow', Action: ['s3:*', 'anvil:TakeTrace'], Resource: '*' })
+  using ends = new DisposableStack()
+  const streams: Listener[] = []
+  for (const [name, parent] of Object.entries({ 'of-root': reader.credentials.accessKeyId, 'of-user': 'parent' })) {
+    const key = { accessKeyId: name, secretAccessKey: `the-secret-${name}` }
+    await accesskey('create', 'anvil', parent, '--access-key', name, '--secret-key', key.secretAccessKey)
+    streams.push(ends.use(await listen('/expiring', {}, key)))
+    streams.push(ends.use(await listen('/minio/admin/v3/trace', { threshold: '1h' }, key)))
+    await until('the expiry arrives in time', () =>
+      accesskey('edit', 'anvil', name, '--expiry-duration', '4s').then(() => true),
+    )
+  }
+  for (const { response } of streams) assert.equal(response.statusCode, 200)
+  await until('all streams end', () => streams.every(({ ended }) => ended !== null), {
+    detail: () => JSON.stringify(streams.map(({ ended }) => ended)),
+  })
+  assert.equal((await reader.admin('app', 'list')).match(/^of-(root|user) .* expired$/gm)?.length, 2)
+  assert.match((await reader.anvil('admin', 'app', 'enable', '--app', 'of-user')).stderr, /has expired/)
 })
 
 test('a listener to all buckets hears nothing of a bucket that its policy leaves out', async () => {
