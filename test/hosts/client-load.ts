@@ -138,7 +138,11 @@ export class ClientLoad {
       for (const key of this.#acknowledged) assert.ok(keys.has(key), `${key} is listed`)
     }
     const targets = [...this.#targets.values()]
-    for (const [i, key] of this.#acknowledged.entries()) await this.#read(targets[i % targets.length]!.client, key)
+    const unread = this.#acknowledged.entries()
+    const readSome = async (): Promise<void> => {
+      for (const [i, key] of unread) await this.#read(targets[i % targets.length]!.client, key)
+    }
+    await Promise.all(Array.from({ length: Math.max(1, this.#clients.length) }, readSome))
   }
 
   async #run(index: number): Promise<void> {
