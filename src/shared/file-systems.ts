@@ -2,20 +2,23 @@
 
 /**
  * Converts the answer of `statfs` to bytes. Blocks count in `frsize`. On virtiofs, `bsize` is 256 times as large.
+ * Blocks that the file system reserves are neither used nor free, so the total leaves them out, as `df` does for `Use%`.
  * Early releases of Node 24 report no `frsize`, and an image may be built from a cached one.
  */
 export const bytesOf = ({
   blocks,
+  bfree,
   bavail,
   bsize,
   frsize = bsize,
 }: {
   blocks: number
+  bfree: number
   bavail: number
   bsize: number
   frsize?: number
 }): { totalBytes: number; freeBytes: number } => ({
-  totalBytes: blocks * frsize,
+  totalBytes: (blocks - Math.max(0, bfree - bavail)) * frsize,
   freeBytes: bavail * frsize,
 })
 

@@ -309,7 +309,7 @@ function differs(before: readonly MemberDrive[], now: readonly MemberDrive[]): b
         old.driveId !== drive.driveId ||
         old.state !== drive.state ||
         old.kind !== drive.kind ||
-        old.totalBytes !== drive.totalBytes ||
+        Math.abs(old.totalBytes - drive.totalBytes) > drive.totalBytes * SPACE_CHANGE_FRACTION ||
         isNearlyFull(old) !== isNearlyFull(drive) ||
         Math.abs(old.freeBytes - drive.freeBytes) > drive.totalBytes * SPACE_CHANGE_FRACTION
       )

@@ -25,6 +25,7 @@ import { NodeProcess } from '../../support/node-process.ts'
 import { until } from '../../support/until.ts'
 import { consoleActions, preparedConsole, readS3, WIDE } from './user-actions.ts'
 import { runNow, status, whileAwake } from '../../support/status.ts'
+import { bytesOf } from '../../../src/shared/file-systems.ts'
 
 const options = { skip: withoutBrowser }
 const MIB = 1024 * 1024
@@ -473,8 +474,7 @@ test(
     await signIn(page, node.credentials)
     await page.goto('/overview')
     await card('Health checks').getByText('are on one file system').waitFor()
-    const { blocks, bsize } = fs.statfsSync(node.dir)
-    const total = `of ${sizeText(blocks * bsize)}`
+    const total = `of ${sizeText(bytesOf(fs.statfsSync(node.dir)).totalBytes)}`
     await card('State').getByText(total).waitFor()
     for (const drive of away) fs.renameSync(drive, `${drive}.out`)
     await card('State').getByRole('heading', { name: 'Objects cannot be read now' }).waitFor()

@@ -9,6 +9,7 @@ import { it, type TestContext } from 'node:test'
 import { CreateBucketCommand, PutObjectCommand } from '@aws-sdk/client-s3'
 import type { ClusterStatus__Output } from '../../../src/main/grpc/generated/anvil/v1/ClusterStatus.ts'
 import { formatBytes } from '../../../src/shared/amounts.ts'
+import { bytesOf } from '../../../src/shared/file-systems.ts'
 import { SYSTEM_BUCKET } from '../../../src/shared/ids.ts'
 import { bytes } from '../../support/bytes.ts'
 import { NodeProcess } from '../../support/node-process.ts'
@@ -210,8 +211,8 @@ it('drives on one file system are named at the start, and their space counts onc
   const warning = `drives ${node.drives.join(', ')} are on one file system`
   assert.ok(node.log().includes(warning))
   const { stdout } = await node.anvil('cluster', 'status')
-  const { blocks, bsize } = statfsSync(node.dir)
-  assert.ok(stdout.includes(warning) && stdout.includes(` of ${formatBytes(blocks * bsize)} `), stdout)
+  const { totalBytes } = bytesOf(statfsSync(node.dir))
+  assert.ok(stdout.includes(warning) && stdout.includes(` of ${formatBytes(totalBytes)} `), stdout)
 })
 
 async function nodeIdOf(node: NodeProcess): Promise<string> {

@@ -171,8 +171,10 @@ fn space(path: &Path) -> io::Result<Space> {
     }
     // SAFETY: statvfs succeeded and has filled it.
     let stat = unsafe { stat.assume_init() };
+    // Reserved blocks are neither used nor free, so they are no part of the total.
+    let reserved = stat.f_bfree.saturating_sub(stat.f_bavail);
     Ok(Space {
-        total: stat.f_blocks * stat.f_frsize,
+        total: stat.f_blocks.saturating_sub(reserved) * stat.f_frsize,
         free: stat.f_bavail * stat.f_frsize,
     })
 }
