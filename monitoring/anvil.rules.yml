@@ -34,6 +34,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: If the node stays away longer than ANVIL_REPAIR_DELAY_SECS, other nodes rebuild its data.
+      - alert: AnvilNoNodeAnswers
+        # Targets that Kubernetes has removed have no `up` at all. So this also compares with the last day.
+        expr: |-
+          (
+            count by (job) (count_over_time(up{job=~"anvil.*|.*anvil.*-nodes"}[1d]))
+            unless count by (job) (up{job=~"anvil.*|.*anvil.*-nodes"} == 1)
+          ) or label_replace(absent(last_over_time(up{job=~"anvil.*|.*anvil.*-nodes"}[1d])), "job", "anvil", "", "")
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node of {{ $labels.job }} answers"
+          description: S3 is down, or Prometheus has lost its targets. No other alert of Anvil can fire meanwhile.
       - alert: AnvilNodeDead
         expr: max by (job, check, subject) (anvil_health_check{check=~"node-down|node-unreachable|node-refused"})
         for: 2m

@@ -70,6 +70,8 @@ onePodPerHost: true
 podDisruptionBudget:
   # How many pods may be evicted at the same time. With 1, the cluster can still tolerate unplanned failures.
   maxUnavailable: 1
+  # How long a pod that must stop waits until the cluster can spare it, as after a repair. 0: it does not wait.
+  waitForRepairSeconds: 3600
 
 # The service for S3 clients.
 service:

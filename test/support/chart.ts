@@ -66,6 +66,7 @@ export interface StatefulSet {
 
 interface PodSpec {
   enableServiceLinks?: boolean
+  terminationGracePeriodSeconds: number
   volumes: { name: string; configMap?: { name: string }; secret?: { secretName: string } }[]
   containers: [
     {
@@ -77,6 +78,7 @@ interface PodSpec {
         valueFrom?: { fieldRef?: { fieldPath: string }; secretKeyRef?: { name: string; key: string } }
       }[]
       volumeMounts: { name: string; mountPath: string }[]
+      lifecycle: { preStop: { exec?: { command: string[] } } }
     },
   ]
 }

@@ -22,6 +22,8 @@
 {{- /* Nodes read the file when they start. With this annotation, a changed file restarts the pods. */}}
 {{- $_ := set $annotations "checksum/provision" (include "anvil.provisionFile" . | sha256sum) }}
 {{- end }}
+{{- /* With one or two pods, `may-stop` never says yes. */}}
+{{- $repairWait := ge (int64 .Values.replicas) 3 | ternary (int64 .Values.podDisruptionBudget.waitForRepairSeconds) 0 }}
 {{- $scheme := hasKey .Values.settings "ANVIL_TLS_CERT_FILE" | ternary "HTTPS" "HTTP" }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -47,8 +49,8 @@ spec:
       automountServiceAccountToken: false
       # Otherwise Kubernetes sets variables such as ANVIL_PORT, which Anvil takes for misspelt settings.
       enableServiceLinks: false
-      # Longer than the drain of running requests.
-      terminationGracePeriodSeconds: 60
+      # Longer than the wait for a repair and the drain of running requests.
+      terminationGracePeriodSeconds: {{ add 60 $repairWait }}
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets:
         {{- range . }}
@@ -135,13 +137,26 @@ spec:
             httpGet: { path: /-/healthz, port: s3, scheme: {{ $scheme }} }
             timeoutSeconds: 5
             failureThreshold: 6
+            # A node that hangs does not wait for a repair.
+            terminationGracePeriodSeconds: 60
           readinessProbe:
             httpGet: { path: /-/readyz, port: s3, scheme: {{ $scheme }} }
             periodSeconds: 5
             timeoutSeconds: 5
           lifecycle:
-            # Waits until the services no longer send requests to this pod.
+            # The five seconds wait until the services no longer send requests to this pod.
+            {{- if $repairWait }}
+            # Before that, the node goes on serving its shards until the cluster can spare it. The disruption budget counts
+            # the pod as gone meanwhile, so no other one is evicted. A node that is still starting does not wait.
+            preStop:
+              exec:
+                command:
+                  - sh
+                  - -c
+                  - anvil cluster may-stop 2>&1 | grep -q 'must not be stopped' && anvil cluster may-stop --wait {{ $repairWait }}s; sleep 5
+            {{- else }}
             preStop: { sleep: { seconds: 5 } }
+            {{- end }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -217,6 +217,12 @@ test(
     }).finally(() => clearInterval(failing))
     await raises(['AnvilBackgroundFails'], () => cluster.sql('ALTER TABLE database_verdict RENAME TO misplaced'))
     await raises(['AnvilDatabaseAway'], () => cluster.postgres.kill9())
+    // As Kubernetes does when all pods are gone: the targets vanish, instead of being down.
+    await raises(['AnvilNoNodeAnswers'], () => {
+      const file = join(folder, 'prometheus.yml')
+      writeFileSync(file, stringify({ ...(parse(readFileSync(file, 'utf8')) as object), scrape_configs: [] }))
+      prometheus.kill('SIGHUP')
+    })
 
     assert.deepEqual(
       rules.filter((name) => !raised.has(name)),
