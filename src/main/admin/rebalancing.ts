@@ -30,7 +30,9 @@ const drivesToBalance = async (region: OperatedRegion): Promise<Drives> => ({
  */
 async function previewOf(groups: GroupSource, drives: Drives): Promise<BalancePlan> {
   const plan = await planOf(groups, drives, MOST_MOVES)
-  return plan.moves.length < MOST_MOVES ? plan : { ...plan, movedBytes: plan.leastBytes, apartAfter: EVEN }
+  if (plan.moves.length < MOST_MOVES) return plan
+  const fillAfter = { least: plan.evenFill, most: plan.evenFill }
+  return { ...plan, movedBytes: plan.leastBytes, apartAfter: EVEN, fillAfter }
 }
 
 const planOf = (groups: GroupSource, { drives, byKind }: Drives, mostMoves: number): Promise<BalancePlan> =>

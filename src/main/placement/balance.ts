@@ -4,6 +4,7 @@
  */
 import { TimeSlices } from '../../shared/time-slices.ts'
 import type { DriveId } from '../../shared/ids.ts'
+import type { FillRange } from '../../shared/text/fill-range.ts'
 import type { PlacementDrive } from './failure-domains.ts'
 import { lossesSurvived, survivesMore } from './losses-survived.ts'
 
@@ -55,6 +56,11 @@ export interface BalancePlan {
   apartAfter: number
   /** The difference between the fullest and the emptiest drive before the moves, as a fraction of a drive's size. */
   apartOfSize: number
+  /** How full the drives are before the moves, and after them. With several kinds, of the kind that is most uneven. */
+  fill: FillRange
+  fillAfter: FillRange
+  /** The fraction of each drive that objects would fill if all were equally full. */
+  evenFill: number
 }
 
 /** Drives count as equally full when they differ by at most this fraction of what they hold on average. */
@@ -94,6 +100,7 @@ export async function balancePlan(
   for (const some of limits.byKind === true && kinds.length > 1 ? kinds : [all])
     plans.push(await planAmong({ groups, held }, withoutFullTargets(some, full, held), known, limits))
   const most = (field: 'apart' | 'apartAfter' | 'apartOfSize'): number => Math.max(...plans.map((one) => one[field]))
+  const { fill, fillAfter, evenFill } = plans.reduce((worst, one) => (one.apart > worst.apart ? one : worst))
   return {
     moves: plans.flatMap(({ moves }) => moves),
     leastBytes: sum(plans, ({ leastBytes }) => leastBytes),
@@ -101,6 +108,9 @@ export async function balancePlan(
     apart: most('apart'),
     apartAfter: most('apartAfter'),
     apartOfSize: most('apartOfSize'),
+    fill,
+    fillAfter,
+    evenFill,
   }
 }
 
@@ -134,6 +144,9 @@ async function planAmong(
     apart,
     apartAfter: apart,
     apartOfSize: size === 0 ? 0 : (apart * total) / size,
+    fill: order.fill,
+    fillAfter: order.fill,
+    evenFill: size === 0 ? 0 : total / size,
   }
   if (apart <= EVEN || plan.apartOfSize <= tolerated) return plan
 
@@ -174,6 +187,7 @@ async function planAmong(
     left.splice(left.indexOf(shard), 1)
   }
   plan.apartAfter = order.apart
+  plan.fillAfter = order.fill
   return plan
 }
 
@@ -234,6 +248,12 @@ class Order {
   /** The difference in fullness between the fullest and the emptiest drive. */
   get apart(): number {
     return this.#loads.length === 0 ? 0 : fullness(this.#loads.at(-1)!) - fullness(this.#loads[0]!)
+  }
+
+  get fill(): FillRange {
+    const fillOf = (load?: Load): number =>
+      load === undefined || load.bytes === 0 ? 0 : load.bytes / load.drive.totalBytes
+    return { least: fillOf(this.#loads[0]), most: fillOf(this.#loads.at(-1)) }
   }
 
   fullest(except: ReadonlySet<Load>): Load | null {

@@ -128,8 +128,10 @@ test(
       ])
       t.diagnostic(evened.trim().replaceAll('\n', '; '))
       // A few groups with little in them cannot be evened out to 5 %; balance.test.ts has real sizes.
-      const apart = [...evened.matchAll(/(\d+) % apart/g)].map(([, percent]) => Number(percent))
-      assert.ok(apart.length === 3 && apart[2]! < apart[0]!, evened)
+      const apart = [...evened.matchAll(/fill ([\d.]+) %(?: to ([\d.]+) %)?/g)].map(
+        ([, least, most = least]) => Number(most) - Number(least),
+      )
+      assert.ok(apart.length === 3 && apart[2]! < apart[0]! && apart[0]! <= 100, evened)
       assert.match((await node.anvil('cluster', 'status')).stdout, /each node writes at most 191 MiB\/s/)
       await until(
         'the events tell of all that',

@@ -14,6 +14,7 @@ import { toast } from '../../ui/toast.tsx'
 import { Card } from '../buckets/settings/card.tsx'
 import { rateAt, stepOf, STEPS } from './rate-steps.ts'
 import { TABS } from './tabs.ts'
+import { fillText } from '../../../shared/text/fill-range.ts'
 
 const LOOK_MS = 3000
 
@@ -112,8 +113,7 @@ function Rebalancing({ state: { rebalancing }, reload }: { state: ClusterStatus;
       about={
         plan.value === undefined
           ? undefined
-          : `The fullest and the emptiest drive are ${percent(plan.value.apart)} ` +
-            `apart.${plan.value.movedBytes === 0 ? ' Nothing needs to move.' : ''}`
+          : `Objects fill ${fillText(plan.value.fill)} of each drive.${plan.value.movedBytes === 0 ? ' Nothing needs to move.' : ''}`
       }
       actions={
         session.value!.mayOperate &&
@@ -126,13 +126,13 @@ function Rebalancing({ state: { rebalancing }, reload }: { state: ClusterStatus;
         ))
       }
     >
-      {({ movedBytes, apartAfter }) =>
+      {({ movedBytes, fillAfter }) =>
         rebalancing !== null ? (
           <Progress done={rebalancing.movedBytes} left={Math.max(0, rebalancing.leastBytes)} move={rebalancing} />
         ) : (
           movedBytes > 0 && (
             <div class="setting muted">
-              {bytes(movedBytes)} would move. After that, they are {percent(apartAfter)} apart.
+              {bytes(movedBytes)} would move. After that, they fill {fillText(fillAfter)}.
             </div>
           )
         )

@@ -57,13 +57,28 @@ const drainRoutes = (
 const ofDrive = drainRoutes('drive', driveToDrain)
 const ofNode = drainRoutes('node', nodeToDrain)
 
+const fillRange = object({
+  least: number('The fraction of the emptiest drive that objects take.'),
+  most: number('The same for the fullest drive.'),
+})
 export const plan = object({
+  fill: fillRange,
+  fillAfter: fillRange,
   apart: number('How far the fullest and the emptiest drive are apart, as a share of what a drive holds on average.'),
   apartAfter: number('The same after the moves. If more than 1,000 shards move, this is the goal.'),
   movedBytes: number('If more than 1,000 shards move, this is an estimate.'),
   leastBytes: number('How much must move at least until all drives are equally full.'),
 })
-const shownPlan = ({ apart, apartAfter, movedBytes, leastBytes }: Awaited<ReturnType<typeof planRebalancing>>) => ({
+const shownPlan = ({
+  fill,
+  fillAfter,
+  apart,
+  apartAfter,
+  movedBytes,
+  leastBytes,
+}: Awaited<ReturnType<typeof planRebalancing>>) => ({
+  fill,
+  fillAfter,
   apart,
   apartAfter,
   movedBytes,

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { windowName } from '../../../shared/rate-window.ts'
 import { AdminError } from '../../../shared/admin-error.ts'
+import { fillText } from '../../../shared/text/fill-range.ts'
 import { rateText, removeRateWindow, setRate, setRateWindow } from '../../admin/rates.ts'
 import { beginRebalancing, endRebalancing, planRebalancing } from '../../admin/rebalancing.ts'
 import { rebalancingText } from '../cluster/table.ts'
@@ -77,12 +78,12 @@ async function rebalance({ cancel = false, wait, rate, ...where }: RebalanceOpti
   await withOperatedRegion(where, async (region) => {
     const before = await beginRebalancing(region)
     if (rate !== undefined) await setRate(region, rate.bytes)
-    const percent = (share: number): string => `${Math.round(share * 100)} %`
-    if (before.moves.length === 0) return printLine(`nothing to move: drives are ${percent(before.apart)} apart`)
+    const now = `objects fill ${fillText(before.fill)} of each drive`
+    if (before.moves.length === 0) return printLine(`nothing to move: ${now}`)
     const least = `at least ${formatBytes(before.leastBytes)} would have to move for all to be equally full`
     printLine(
-      `drives are ${percent(before.apart)} apart; about ${formatBytes(before.movedBytes)} move, ` +
-        `and they are ${percent(before.apartAfter)} apart then (${least})`,
+      `${now}; about ${formatBytes(before.movedBytes)} move, ` +
+        `and then they fill ${fillText(before.fillAfter)} (${least})`,
     )
     if (!wait) return
     const { dataMoves } = region.metadata
@@ -99,7 +100,7 @@ async function rebalance({ cancel = false, wait, rate, ...where }: RebalanceOpti
       },
     )
     printLine(
-      `${formatBytes(movedBytes)} have moved; drives are ${percent((await planRebalancing(region)).apart)} apart`,
+      `${formatBytes(movedBytes)} have moved; objects fill ${fillText((await planRebalancing(region)).fill)} of each drive`,
     )
   })
 }

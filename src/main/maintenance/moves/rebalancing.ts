@@ -9,6 +9,7 @@ import type { DriveId, PgId } from '../../../shared/ids.ts'
 import type { Journal } from '../../../shared/journal.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { monotonicMs } from '../../../shared/monotonic.ts'
+import { fillText } from '../../../shared/text/fill-range.ts'
 import type { MetadataPart } from '../../metadata/contract.ts'
 import { balancePlan, type BalanceMove, type BalancePlan } from '../../placement/balance.ts'
 import { hasKinds } from '../../placement/class-aim.ts'
@@ -66,8 +67,6 @@ export interface RebalancingOptions extends SituationOptions {
   beginAt: number
 }
 
-const percent = (fraction: number): string => `${Math.round(fraction * 100)} %`
-
 export function rebalancing(options: RebalancingOptions): BackgroundTask {
   const { metadata, cluster, logger, journal, figures, beginAt } = options
   const situations = new DriveSituations(options)
@@ -88,10 +87,10 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
     return plan
   }
   const begin = async (situation: Situation, progress: Progress): Promise<boolean> => {
-    const { moves, leastBytes, apartOfSize } = await planFor(situation, { tolerated: beginAt, mostMoves: 1 })
+    const { moves, leastBytes, fill } = await planFor(situation, { tolerated: beginAt, mostMoves: 1 })
     if (moves.length === 0 || !(await metadata.dataMoves.beginRebalancing(leastBytes))) return false
     count(progress, 'begun')
-    const text = `drives are ${percent(apartOfSize)} of their size apart: data moves until they are equally full`
+    const text = `objects fill ${fillText(fill)} of each drive: data moves until all are equally full`
     logger.info({ leastBytes }, text)
     journal?.note({ kind: 'rebalancing-begun', text, details: { leastBytes: Math.ceil(leastBytes) } })
     return true
@@ -116,7 +115,7 @@ export function rebalancing(options: RebalancingOptions): BackgroundTask {
     if (moves.length > 0 || moving.length > 0) return writeIntents(options, moves, signal)
     await metadata.dataMoves.endRebalancing()
     count(progress, 'ended')
-    const text = `rebalancing has ended: drives are ${percent(plan.apart)} apart`
+    const text = `rebalancing has ended: objects fill ${fillText(plan.fill)} of each drive`
     logger.info({ ...now, apart: plan.apart }, text)
     journal?.note({
       kind: 'rebalancing-ended',
