@@ -18,6 +18,7 @@ import { garbageCollection } from './collection/gc.ts'
 import { groupUpkeep } from './collection/groups-upkeep.ts'
 import { endHoldsIfFull, type HoldLimitOptions } from './collection/hold-limit.ts'
 import { orphanCollection } from './collection/orphans.ts'
+import { UnknownShards } from './collection/unknown-shards.ts'
 import { NO_DRIVE, RemovalGuard, type RemovalGuardOptions } from './collection/removal-guard.ts'
 import { bucketMoves, type BucketMoveOptions } from './moves/bucket-moves.ts'
 import { drains } from './moves/drains.ts'
@@ -142,6 +143,7 @@ export function createMaintenance(
   const { native, database, metadata, directory, groups, cluster, logger, journal, work, mirror, stamps } = context
   const drives = (): DriveId[] => cluster.local()
   const guard = new RemovalGuard({ native, database, metadata, drives, atRisk: mirror?.atRisk, stamps, journal })
+  const unknown = new UnknownShards()
   const damage = new DamageReports(metadata, logger)
   const pace = new Pace(metadata, { ahead: context.written, nodes: () => cluster.nodes().length })
   const periodMs = settings.scrubPeriodMs
@@ -171,7 +173,7 @@ export function createMaintenance(
         usableDrives({ metadata, cluster, delayMs: settings.repairDelayMs, journal }),
         repair,
         ...moves.tasks,
-        ...collectionTasks(context, settings, guard, moves.options),
+        ...collectionTasks(context, settings, guard, moves.options, unknown),
         // The embedded Postgres has no standby that could be promoted.
         ...(stamps === undefined || (database === 0 && stamps.own.isEmbedded)
           ? []
@@ -201,10 +203,11 @@ export function createMaintenance(
     problems: () => ({
       room: moves.warnings(),
       restored: [stamps?.own, stamps?.global].flatMap((one) => one?.warning || []),
-      paused: guard.reason === '' || guard.reason === NO_DRIVE ? [] : [guard.reason],
+      paused: guard.reason === '' || guard.reason === NO_DRIVE ? unknown.reasons(drives()) : [guard.reason],
     }),
     async reviewPause() {
       if (guard.reason !== '' && drives().length > 0) await guard.database()
+      if (unknown.reasons(drives()).length > 0) unknown.confirmed(await metadata.deletedGroups.confirmedMs())
     },
     usualCode: async (storageClass) => (await usualSlots()).of(storageClass).plan,
     damaged: (one) => damage.add(one),
@@ -217,7 +220,10 @@ export function createMaintenance(
     scrubNow() {
       for (const task of [scrub, search]) hurry(task)
     },
-    confirmRemoval: () => guard.confirm(),
+    async confirmRemoval() {
+      await guard.confirm()
+      await metadata.deletedGroups.confirmUnknown()
+    },
     stop: () => damage.stop(),
   }
 }
@@ -306,6 +312,7 @@ function collectionTasks(
   { orphanAgeMs }: MaintenanceSettings,
   guard: RemovalGuard,
   moving: MoveOptions,
+  unknown: UnknownShards,
 ): BackgroundTask[] {
   const { native, database, metadata, groups, cluster, logger, mirror } = context
   const reachable = (): DriveId[] => cluster.reachable()
@@ -320,6 +327,7 @@ function collectionTasks(
       ...removing,
       drives: () => cluster.local(),
       reachable,
+      unknown,
       isOwn: belongsTo(database),
       nodes: () => cluster.nodes().length,
       minAgeMs: orphanAgeMs,

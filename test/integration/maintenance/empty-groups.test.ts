@@ -95,7 +95,7 @@ async function abandonedUpload(): Promise<PlacementGroup> {
   return group
 }
 
-test("what a drive still holds of a deleted group is nobody's and goes, also from a drive that was away; of an unknown group it stays", async () => {
+test("what a drive still holds of a deleted group is nobody's and goes, also from a drive that was away; of an unknown group it stays until an operator confirms", async () => {
   const [away] = rig.online() as [DriveId]
   const group = await abandonedUpload()
   await close(group)
@@ -110,12 +110,19 @@ test("what a drive still holds of a deleted group is nobody's and goes, also fro
   await rig.openDrive(away)
   assert.equal(await shardsOf(group.id), 0, 'nor when the drive is opened again')
 
+  await rig.metadata.deletedGroups.confirmUnknown()
   const unknown = await abandonedUpload()
   await rig.database.sql('DELETE FROM placement_groups WHERE id = $1', [unknown.id])
   rig.groups.leave()
   const counters = await collect()
   assert.deepEqual([counters['shards removed'], counters['shards of unknown groups']], [0, 2])
-  assert.equal(await shardsOf(unknown.id), 2)
+  assert.equal(await shardsOf(unknown.id), 2, 'a confirmation does not cover later shards')
+
+  await rig.database.sql(`SELECT setval('placement_group_id', $1::int8 - 1)`, [unknown.id])
+  await rig.metadata.deletedGroups.confirmUnknown()
+  assert.equal((await collect())['shards removed'], 2)
+  const again = await rig.database.sql(`SELECT WHERE nextval('placement_group_id') <= $1`, [unknown.id])
+  assert.equal(again.length, 0, 'its id is not given out again')
 })
 
 test('a mover that wakes up late removes and writes nothing in a deleted group', async () => {

@@ -73,6 +73,7 @@ async function confirmDatabase(
   try {
     await metadata.verdicts.confirm()
     await metadata.stamps.confirm()
+    await metadata.deletedGroups.confirmUnknown()
     // The events of a region are in its first database.
     if (number === 0) {
       const text = 'the databases were checked: all nodes of the region may remove unused data again'

@@ -22,6 +22,7 @@ import { eachDrive } from '../each-drive.ts'
 import type { Move } from '../moves/moves.ts'
 import type { RemovalGuard } from './removal-guard.ts'
 import { lostDrives } from './shard-removal.ts'
+import type { UnknownShards } from './unknown-shards.ts'
 
 export interface OrphanOptions {
   native: Native
@@ -47,6 +48,8 @@ export interface OrphanOptions {
    * Returns false if the move is not possible now.
    */
   takeBack?: (move: Move, progress: Progress, signal: AbortSignal) => Promise<boolean>
+  /** Remembers for the status which drives keep shards of groups that the database has never known. */
+  unknown?: UnknownShards
   /** Only shards older than this are checked. This only saves work: a wrong value cannot cause loss of data. */
   minAgeMs: number
   /** The id under which this process holds leases. */
@@ -77,7 +80,7 @@ interface Pair {
 const pairKey = (pair: { blobId: string; pgId: number }): string => `${pair.blobId}/${pair.pgId}`
 
 export function orphanCollection(options: OrphanOptions): BackgroundTask {
-  const { native, metadata, groups, guard, drives, deletedBeforeMs, isOwn = () => true, nodes = () => 1 } = options
+  const { native, metadata, guard, drives, deletedBeforeMs, unknown, isOwn = () => true, nodes = () => 1 } = options
   const cursors = new Map<DriveId, string | null>()
   const takenBack = new Set<string>()
   return {
@@ -128,12 +131,11 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
         )) {
           // Send the group's generation (the version of its drive list) with the removal. A drive that knows a newer
           // version refuses the removal, because the decision was then based on outdated information.
-          const generation =
-            (await groups.refresh(pgId as PgId))?.generation ?? (await metadata.deletedGroups.generation(pgId as PgId))
+          const writtenMs = Math.ceil(Math.max(...list.map((shard) => shard.writtenMs)))
+          const generation = await removalGeneration(options, pgId as PgId, writtenMs, database)
           if (generation === null) {
-            // The database has never known this group, so it may have lost data in a restore or failover. Keep the
-            // shards for an operator to check.
             count(progress, 'shards of unknown groups', list.length)
+            unknown?.found(driveId, writtenMs)
             continue
           }
           shards.push(...list)
@@ -152,6 +154,21 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
       return more
     },
   }
+}
+
+/**
+ * Returns null if the database has never known the group, and no operator has confirmed the database since its shards
+ * were written. The database may then have lost data in a restore that nobody has noticed.
+ */
+async function removalGeneration(
+  { groups, metadata: { deletedGroups } }: OrphanOptions,
+  pgId: PgId,
+  writtenMs: number,
+  under: DatabaseIdentity,
+): Promise<number | null> {
+  const known = (await groups.refresh(pgId))?.generation ?? (await deletedGroups.generation(pgId))
+  if (known !== null) return known
+  return (await deletedGroups.writeOff(pgId, writtenMs, under)) ? deletedGroups.generation(pgId) : null
 }
 
 /**

@@ -61,6 +61,33 @@ export class DeletedGroups implements DeletedGroupTable {
     return row?.[0] ?? null
   }
 
+  async confirmUnknown(): Promise<void> {
+    await this.#pool.query(`UPDATE database_verdict SET operator_confirmed_ms = ${CLOCK_MS}`)
+  }
+
+  async confirmedMs(): Promise<number> {
+    const [row] = await this.#pool.query<[number]>('SELECT operator_confirmed_ms FROM database_verdict')
+    return row?.[0] ?? 0
+  }
+
+  writeOff(id: PgId, writtenMs: number, under: DatabaseIdentity): Promise<boolean> {
+    return this.#transactions.run(async (session) => {
+      await requireIdentity(session, under)
+      const confirmed = await session.query('SELECT FROM database_verdict WHERE operator_confirmed_ms > $1', [
+        writtenMs,
+      ])
+      if (confirmed.length === 0) return false
+      // Whoever moves the sequence of ids holds one of these locks, and takes them in this order.
+      await session.query('SELECT FROM regional_marker FOR UPDATE')
+      await session.query('SELECT FROM restore_state FOR UPDATE')
+      await session.query('LOCK TABLE placement_groups IN SHARE MODE')
+      if ((await session.query('SELECT FROM placement_groups WHERE id = $1', [id])).length > 0) return false
+      await session.query(`SELECT setval('placement_group_id', greatest(last_value, $1)) FROM placement_group_id`, [id])
+      await remember(session, [id])
+      return true
+    })
+  }
+
   /**
    * Deletes old suspected orphans (table `condemned`) whose placement group was deleted. After CONDEMNED_KEPT_MS,
    * orphan collection has checked every drive, so these rows are no longer needed. That time begins when no export holds

@@ -173,6 +173,15 @@ export interface DeletedGroupTable {
    * Returns null if the group still exists, or if this database has never known it.
    */
   generation(id: PgId): Promise<number | null>
+  /** Records that an operator gives up the data of the groups that this database has never known, as of now. */
+  confirmUnknown(): Promise<void>
+  /** Returns the time of the last `confirmUnknown`, or 0. */
+  confirmedMs(): Promise<number>
+  /**
+   * Records a group that this database has never known as deleted, and never gives its id out. It does so only if an
+   * operator has called `confirmUnknown` after `writtenMs`, the time of the group's newest shard. Returns whether it has.
+   */
+  writeOff(id: PgId, writtenMs: number, under: DatabaseIdentity): Promise<boolean>
   /** Deletes the suspected orphans (table `condemned`) that are a day old and whose placement group was deleted. */
   forgetCondemned(): Promise<void>
 }
