@@ -9,7 +9,7 @@ import { nextEvents } from './event-pages.ts'
 import type { ClusterServiceHandlers } from './generated/anvil/v1/ClusterService.ts'
 import type { ClusterStatus } from './generated/anvil/v1/ClusterStatus.ts'
 import type { MayStopResponse } from './generated/anvil/v1/MayStopResponse.ts'
-import { expired } from './tokens.ts'
+import { expired, type VerifiedToken } from './tokens.ts'
 import { unary } from './unary.ts'
 
 /** Builds the status of the cluster. It may query the database. */
@@ -19,6 +19,8 @@ export interface ClusterServiceOptions extends Authority {
   status: StatusSource
   /** Answers whether the node with this name or id may be stopped. '' means the node that answers. */
   mayStop(node: string): Promise<MayStopResponse>
+  /** Whether an operator has removed this node from the region. It also answers while the database is away. */
+  isRemoved: (nodeId: string) => Promise<boolean>
   metadata: MetadataPart<{ journal: 'list' }>
   /** The questions that go to all nodes. */
   inquiries: { takeTrace: (request: TraceRequest) => Promise<TraceBatch>; report: () => Promise<object> }
@@ -33,40 +35,48 @@ const NO_FILTER = { bucket: '', user: '', errors: false, slowerThanMs: 0 }
 export function clusterService({
   status,
   mayStop,
+  isRemoved,
   metadata,
   inquiries,
   logger,
   everyMs = 1000,
   ...authority
 }: ClusterServiceOptions): ClusterServiceHandlers {
+  const requireMember = async ({ node }: VerifiedToken): Promise<void> => {
+    if (node !== undefined && (await isRemoved(node)))
+      throw new RpcError(code.PERMISSION_DENIED, 'this host was removed from the cluster')
+  }
+  const admit = async (call: Parameters<typeof authorize>[0]): Promise<void> =>
+    requireMember(await authorize(call, authority))
   return {
     GetStatus: unary(logger, async (call) => {
-      await authorize(call, authority)
+      await admit(call)
       return status()
     }),
     MayStop: unary(logger, async (call) => {
-      await authorize(call, authority)
+      await admit(call)
       return mayStop(call.request.node)
     }),
     ListEvents: unary(logger, async (call) => {
-      await authorize(call, authority)
+      await admit(call)
       return { events: await nextEvents(metadata, call.request) }
     }),
     TakeTrace: unary(logger, async (call) => {
-      await authorize(call, authority)
+      await admit(call)
       const { readerId, filter } = call.request
       if (readerId === '' || readerId.length > MAX_READER_ID)
         throw new RpcError(code.INVALID_ARGUMENT, `reader_id must have 1 to ${MAX_READER_ID} characters`)
       return inquiries.takeTrace({ readerId, filter: filter ?? NO_FILTER })
     }),
     GetReport: unary(logger, async (call) => {
-      await authorize(call, authority)
+      await admit(call)
       return { json: JSON.stringify(await inquiries.report()) }
     }),
     // Report an error with `emit`, which sends it to the client as the gRPC status. Destroying the stream would send no
     // status.
     WatchStatus(call) {
-      watch(call, status, authority, everyMs).catch((error: unknown) =>
+      const statusFor = (caller: VerifiedToken): Promise<ClusterStatus> => requireMember(caller).then(status)
+      watch(call, statusFor, authority, everyMs).catch((error: unknown) =>
         call.emit('error', toServiceError(error, logger)),
       )
     },
@@ -79,15 +89,15 @@ export function clusterService({
  */
 async function watch(
   call: ServerWritableStream<unknown, ClusterStatus>,
-  status: StatusSource,
+  statusFor: (caller: VerifiedToken) => Promise<ClusterStatus>,
   authority: Authority,
   everyMs: number,
 ): Promise<void> {
-  const { expiresMs } = await authorize(call, authority)
-  const leftMs = (): number => expiresMs - Date.now()
+  const caller = await authorize(call, authority)
+  const leftMs = (): number => caller.expiresMs - Date.now()
   let last = ''
   while (!call.cancelled && !call.destroyed) {
-    const now = await status()
+    const now = await statusFor(caller)
     if (leftMs() <= 0) throw expired()
     const text = JSON.stringify(now)
     if (text !== last && !call.cancelled) {

@@ -40,6 +40,7 @@ const NO_EVENTS = { journal: { list: () => Promise.resolve([]) } }
 const WITHOUT_OBJECTS = {
   inquiries: { takeTrace: () => assert.fail('nobody traces'), report: () => assert.fail('nobody reports') },
   gateway: () => Promise.reject(new AnvilError('ShuttingDown', 'no objects')),
+  isRemoved: () => Promise.resolve(false),
   trustedProxies: [],
   plaintextTokens: false,
 }

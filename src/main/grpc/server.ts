@@ -20,7 +20,7 @@ import { adjustStreams, limitTransfers } from './transfers.ts'
 
 export interface GrpcServerOptions extends Pick<
   ClusterServiceOptions,
-  'status' | 'mayStop' | 'metadata' | 'inquiries' | 'jwtSecret' | 'logger'
+  'status' | 'mayStop' | 'isRemoved' | 'metadata' | 'inquiries' | 'jwtSecret' | 'logger'
 > {
   listen: { host: string; port: number }
   /** The most open connections. @default MAX_GRPC_CONNECTIONS */
@@ -46,7 +46,7 @@ const CLOSE_MS = 2000
 
 /** Starts the server. @throws Error if it cannot listen on the address, or the TLS files cannot be used */
 export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcServer> {
-  const { listen: address, directory, metadata, jwtSecret, status, mayStop, inquiries, logger } = options
+  const { listen: address, directory, metadata, jwtSecret, status, mayStop, isRemoved, inquiries, logger } = options
   const proxies = new Proxies(options.trustedProxies)
   const server = new Server({
     'grpc.max_receive_message_length': MAX_GRPC_REQUEST_BYTES,
@@ -68,7 +68,7 @@ export async function startGrpcServer(options: GrpcServerOptions): Promise<GrpcS
   server.addService(AuthService.service, authService({ directory, logger, mayCarryToken, ...authority }))
   server.addService(
     ClusterService.service,
-    clusterService({ status, mayStop, metadata, inquiries, logger, ...authority }),
+    clusterService({ status, mayStop, isRemoved, metadata, inquiries, logger, ...authority }),
   )
   const setServing: GrpcServer['setServing'] = (services) => {
     for (const service of ['', 'anvil.v1.AuthService', 'anvil.v1.ClusterService'])

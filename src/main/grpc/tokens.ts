@@ -28,6 +28,8 @@ export interface TokenClaims {
    * It is signed with the user's secret key, so that JWT_SECRET alone opens no bucket.
    */
   user?: string | undefined
+  /** For the role `admin`, the id of the node on whose host a command has created the token. */
+  node?: string | undefined
 }
 
 export interface Call {
@@ -52,10 +54,10 @@ export class TokenError extends Error {
 
 export async function mintToken(
   jwtSecret: string,
-  { role, subject, call, user }: TokenClaims,
+  { role, subject, call, user, node }: TokenClaims,
   seconds: number,
 ): Promise<string> {
-  return new SignJWT(call === undefined ? { role, user } : { role, aud: call.path, challenge: call.challenge })
+  return new SignJWT(call === undefined ? { role, user } : { role, node, aud: call.path, challenge: call.challenge })
     .setProtectedHeader({ alg: ALGORITHM })
     .setIssuer(ISSUER)
     .setSubject(subject)
@@ -78,7 +80,8 @@ export async function verifyToken(jwtSecret: string, token: string): Promise<Ver
     const { role, aud: path, challenge } = payload
     if (role !== 'app' && role !== 'admin') throw new TokenError('the token has no role')
     const call = typeof path === 'string' && typeof challenge === 'string' ? { path, challenge } : undefined
-    return { role, subject: payload.sub!, call, expiresMs: (payload.exp! + CLOCK_TOLERANCE_SECONDS) * 1000 }
+    const node = typeof payload['node'] === 'string' ? payload['node'] : undefined
+    return { role, subject: payload.sub!, call, node, expiresMs: (payload.exp! + CLOCK_TOLERANCE_SECONDS) * 1000 }
   } catch (error) {
     if (error instanceof errors.JWTExpired) throw expired()
     if (error instanceof errors.JOSEError) throw new TokenError('the token is not valid here')

@@ -73,6 +73,7 @@ test('a question to a thread that is just ending gets an answer or an error', as
         status: notAsked,
         stopProbe: notAsked,
         mayStop: notAsked,
+        isRemoved: () => Promise.resolve(false),
         takeTrace: notAsked,
         report: notAsked,
         caller: notAsked,

@@ -45,6 +45,7 @@ before(async () => {
     directory: harness.directory,
     status: () => assert.fail('nobody asks for the status'),
     mayStop: () => assert.fail('nobody asks whether a node may stop'),
+    isRemoved: () => Promise.resolve(false),
     metadata: { journal: { list: () => assert.fail('nobody asks for events') } },
     inquiries: { takeTrace: () => assert.fail('nobody traces'), report: () => assert.fail('nobody reports') },
     gateway: () => Promise.resolve(harness.gateway),

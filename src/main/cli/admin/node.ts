@@ -10,6 +10,10 @@ import { ownNodeId, withNames } from './named.ts'
 import { withMetadata } from './region-metadata.ts'
 import { printJson, printRows } from '../output.ts'
 
+const KEPT_SECRETS =
+  'The host still has the secrets of the cluster. ' +
+  'If you do not trust the host, change them (docs/operate/secrets.md).'
+
 export function addNodeCommands(admin: Command): void {
   const node = admin.command('node').description('nodes of this region')
   node
@@ -48,7 +52,7 @@ export function addNodeCommands(admin: Command): void {
           }
           const isThere = await drivesOfHost(metadata, stateDir, await ownNodeId(stateDir))
           const cost = await removeNode(region, id, { force, isThere })
-          return [`node ${id} is removed, and the other nodes disconnect it within seconds: ${cost}`]
+          return [`node ${id} is removed, and the other nodes disconnect it within seconds: ${cost}`, KEPT_SECRETS]
         }),
       ),
     )

@@ -9,6 +9,7 @@ import type { EachDatabase, OperatedDirectory, OperatedRegion } from '../../admi
 import { type AdminDatabases, withDatabases } from './databases.ts'
 import type { ClusterClient } from '../cluster/grpc-client.ts'
 import { operatorName } from '../operator.ts'
+import { ownNodeId } from './named.ts'
 
 /** The options that select the node to which a command sends its gRPC requests. */
 export interface NodeAddress {
@@ -41,6 +42,7 @@ export const withOperatedRegion = <T>(
         url: host ?? config.publicGrpcAddr,
         jwtSecret: config.jwtSecret,
         caFile: tlsCa,
+        nodeId: await ownNodeId(config.stateDir),
       })
       try {
         return await work(

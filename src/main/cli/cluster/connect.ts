@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { adminSocketPath } from '../../node/admin-socket-path.ts'
 import { requireConfig } from '../admin/databases.ts'
+import { ownNodeId } from '../admin/named.ts'
 import { runningNode } from '../running-node.ts'
 import type { ClusterClient } from './grpc-client.ts'
 
@@ -13,7 +14,8 @@ export interface ConnectOptions {
 export async function connect({ host, tlsCa }: ConnectOptions): Promise<ClusterClient> {
   const { config } = requireConfig({ mayGenerate: false })
   const { clusterClient } = await import('./grpc-client.ts')
-  return clusterClient({ url: host ?? config.publicGrpcAddr, jwtSecret: config.jwtSecret, caFile: tlsCa })
+  const nodeId = await ownNodeId(config.stateDir)
+  return clusterClient({ url: host ?? config.publicGrpcAddr, jwtSecret: config.jwtSecret, caFile: tlsCa, nodeId })
 }
 
 /**

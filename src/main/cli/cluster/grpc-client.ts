@@ -39,6 +39,8 @@ export interface ClusterClientOptions {
   url: string
   jwtSecret: string
   caFile?: string | undefined
+  /** The node of this host, or '' if it has none. A removed node's commands are refused. @default '' */
+  nodeId?: string
   /** How long a token is valid. @default ADMIN_TOKEN_SECONDS */
   tokenSeconds?: number
 }
@@ -53,6 +55,7 @@ export function clusterClient({
   url,
   jwtSecret,
   caFile,
+  nodeId = '',
   tokenSeconds = ADMIN_TOKEN_SECONDS,
 }: ClusterClientOptions): ClusterClient {
   const { target, secure } = parseTarget(url)
@@ -82,10 +85,8 @@ export function clusterClient({
   const tokenFor = async ({ path }: { path: string }, timeoutMs: number): Promise<Metadata> => {
     const call = { path, challenge: await challenge(timeoutMs) }
     const metadata = new Metadata()
-    metadata.set(
-      'authorization',
-      `Bearer ${await mintToken(jwtSecret, { role: 'admin', subject: `anvil@${hostname()}`, call }, tokenSeconds)}`,
-    )
+    const claims = { role: 'admin', subject: `anvil@${hostname()}`, node: nodeId || undefined, call } as const
+    metadata.set('authorization', `Bearer ${await mintToken(jwtSecret, claims, tokenSeconds)}`)
     return metadata
   }
   return {

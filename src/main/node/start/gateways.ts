@@ -4,6 +4,7 @@
  */
 import { openFilesBudget } from '../../config/open-files.ts'
 import { DRAIN_MS } from '../../../shared/limits.ts'
+import type { NodeId } from '../../../shared/ids.ts'
 import type { ClusterDrives } from '../../cluster/cluster-drives.ts'
 import type { LocalDrives } from '../../cluster/drives/local-drives.ts'
 import type { Config } from '../../config/contract.ts'
@@ -73,6 +74,7 @@ export async function createGateways(
     status: () => host.status(),
     stopProbe: () => stops.probe(),
     mayStop: (name) => stops.ask(name),
+    isRemoved: async (nodeId) => (await peers.registered.refusal(nodeId as NodeId))?.kind === 'removed',
     takeTrace: (request) => host.takeTrace(request),
     report: () => state.inquiries!.report(),
     caller: (accessKey) => storage.directory.caller(accessKey),

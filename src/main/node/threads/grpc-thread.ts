@@ -47,6 +47,7 @@ answerMessages({
       logger: host.logger,
       status: onMainThread('status'),
       mayStop: onMainThread('mayStop'),
+      isRemoved: onMainThread('isRemoved'),
       inquiries: { takeTrace: onMainThread('takeTrace'), report: onMainThread('report') },
       directory: { caller: onMainThread('caller') },
       metadata: { journal: { list: onMainThread('events') } },

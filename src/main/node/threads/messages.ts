@@ -48,6 +48,7 @@ export interface MainThread {
   status: () => Promise<RegionStatus>
   stopProbe: () => Promise<ProbeAnswer>
   mayStop: (node: string) => Promise<MayStopResponse>
+  isRemoved: (nodeId: string) => Promise<boolean>
   takeTrace: (request: TraceRequest) => Promise<TraceBatch>
   report: () => Promise<object>
   caller: Directory['caller']
