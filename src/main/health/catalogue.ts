@@ -51,8 +51,8 @@ export const CHECKS = {
   'metadata-full': {
     severity: 'critical',
     summary: 'The disk of the metadata database is nearly full',
-    atRisk: 'all uploads fail with 507',
-    next: 'free space on it, or run `anvil admin metadata hand-over` on a host that has room',
+    atRisk: 'uploads fail',
+    next: 'free space on it. For the embedded Postgres, you can also run `anvil admin metadata hand-over` on a host that has room',
     reason: 'the metadata database has no room',
   },
   'database-restored': {

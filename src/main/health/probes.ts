@@ -61,6 +61,6 @@ export function probesOf(facts: HealthFacts, findings: readonly Finding[], gives
   // A balancer has no choice if there is only one node. Programs then use the probe to wait for that node.
   const isAlone = facts.nodes.every(({ nodeId }) => nodeId === facts.self)
   const isReady = isAlone ? facts.databaseAway === '' && facts.reachable.length > 0 : !givesWay
-  const hasRoom = (facts.fullDatabaseHost ?? null) === null
+  const hasRoom = !findings.some(({ check }) => check === 'metadata-full')
   return { live, ready: only(isReady), write: only(canWrite(facts) && hasRoom), read: only(canRead(facts)) }
 }

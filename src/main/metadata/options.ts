@@ -47,4 +47,6 @@ export interface MetadataOptions {
   onBatch?: (rows: number, durationMs: number, way: Way | null) => void
   /** Called for each round trip to the database, for metrics. */
   onRoundTrip?: () => void
+  /** Called when a statement fails because the server's disk is full. */
+  onDiskFull?: () => void
 }

@@ -59,6 +59,7 @@ export function createPools(options: MetadataOptions): Pools {
     onConnect: health.noteConnect,
     onAnswer: health.noteAnswer,
     onRoundTrip: options.onRoundTrip,
+    onDiskFull: options.onDiskFull,
     onMoved: (bucketIds) => bucketIds.forEach((bucketId) => moved.set(bucketId, Symbol())),
   }
   const requests = new Pool(common)

@@ -19,11 +19,15 @@ const WALL_END = 1
 const MODE = 2
 const ROOM = 3
 const NEEDS_PRIMARY_LEASE = 4
+/** The last second, by the monotonic clock, in which a statement has failed for lack of disk space. 0: none has. */
+const DISK_FULL_AT = 5
 const CELLS = 6
 /** Behind the cells: the end of the primary's lease in milliseconds, by the same two clocks. */
 const PRIMARY_ENDS_AT = CELLS * Uint32Array.BYTES_PER_ELEMENT
 
 const NO_PRIMARY_LEASE = 'the host of the database does not answer, or does not reach half of its mirror'
+/** The disk counts as full for this long after the last statement that it has failed. */
+const DISK_FULL_SECONDS = 15
 const POLL_MS = 25
 /** Requests that wait for the primary's lease check their deadline after so many polls. */
 const POLLS = 10
@@ -56,6 +60,16 @@ export class DatabaseGate {
 
   set room(room: (typeof ROOMS)[number]) {
     Atomics.store(this.#cells, ROOM, ROOMS.indexOf(room))
+  }
+
+  /** Whether Postgres has recently refused a statement of any thread, because its disk is full. */
+  get hasHitFullDisk(): boolean {
+    const second = Atomics.load(this.#cells, DISK_FULL_AT)
+    return second > 0 && monotonicMs() / 1000 - second < DISK_FULL_SECONDS
+  }
+
+  hitFullDisk(): void {
+    Atomics.store(this.#cells, DISK_FULL_AT, Math.ceil(monotonicMs() / 1000))
   }
 
   leaseRenewed(leftMs: number): void {

@@ -40,6 +40,8 @@ export interface SessionOptions {
   onMoved?(bucketIds: readonly BucketId[]): void
   /** Called each time statements are sent, for metrics. */
   onRoundTrip?: (() => void) | undefined
+  /** Called when a statement fails because the server's disk is full. */
+  onDiskFull?: (() => void) | undefined
 }
 
 export class Session {
@@ -156,6 +158,7 @@ export class Session {
     try {
       return await answer
     } catch (error) {
+      if (error instanceof pg.DatabaseError && error.code === DISK_FULL) this.#options.onDiskFull?.()
       if (error instanceof pg.DatabaseError && error.code === MOVED) throw bucketMoved(error)
       if (error instanceof pg.DatabaseError && !endsConnection(error)) throw error
       this.destroy()
@@ -171,6 +174,7 @@ export class Session {
  * (migrations/regional/0024_bucket_moves.sql).
  */
 const MOVED = 'AN001'
+const DISK_FULL = '53100'
 
 /**
  * Returns the error for a bucket that is in another database, or is moving there. After this error, the request has

@@ -2,7 +2,7 @@
 // @set safety
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readdirSync, rmSync, statfsSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { GIB, MIB } from '../../../src/shared/limits.ts'
@@ -10,6 +10,9 @@ import { bytes } from '../../support/bytes.ts'
 import { defaultNode, imitate, needsRoot, refusesToStart, returns, send, stores } from '../../support/host-limits.ts'
 import type { NodeProcess } from '../../support/node-process.ts'
 import { until } from '../../support/until.ts'
+import { fill } from '../../support/full-disk.ts'
+import { clusterStatus, JoinedCluster } from '../../support/joined-cluster.ts'
+import { untilCheck } from '../../support/verdict.ts'
 
 const body = bytes(5 * MIB)
 const mounts = needsRoot('mount small drives')
@@ -90,15 +93,55 @@ test('a full state disk beside empty drives is critical, and fails the probe for
   node.env['ANVIL_DATA_DIRS'] = node.drives.join()
   await node.start()
   await stores(node, 'kept', body)
-  const filler = join(node.stateDir, 'of-another-program')
-  const { bavail, bsize } = statfsSync(node.stateDir)
-  execFileSync('fallocate', ['-l', String(bavail * bsize - 35 * MIB), filler])
+  const filler = fill(node.stateDir, 35 * MIB)
   const probe = async () => (await fetch(`${node.endpoint}/minio/health/cluster`)).status
   await until('uploads are refused', async () => (await send(node, 'PUT', 'more', bytes(10))).status === 507)
   await until('the probe fails', async () => (await probe()) === 503)
   assert.match((await node.anvil('cluster', 'status')).stdout, /critical[^]*disk of the metadata database/i)
   rmSync(filler)
   await until('the probe passes', async () => (await probe()) === 200)
+})
+
+test('blocks that ext4 reserves count neither as used nor as free', mounts, async (t) => {
+  const node: NodeProcess = await defaultNode(t, {}, () => execFileSync('umount', ['-l', join(node.dir, 'disk')]))
+  const [image, disk] = [join(node.dir, 'image'), join(node.dir, 'disk')]
+  mkdirSync(disk)
+  execFileSync('mkfs.ext4', ['-q', '-m', '50', image, '4G'])
+  execFileSync('mount', ['-o', 'loop', image, disk])
+  node.env['ANVIL_DATA_DIRS'] = join(disk, 'drive')
+  await node.start()
+  await stores(node, 'kept', body)
+  const df = () => execFileSync('df', ['-B1', '--output=used,avail', disk], { encoding: 'utf8' }).match(/\d+/g)!
+  await until('the status has the figures of df', async () => {
+    const { totalBytes, freeBytes } = (await clusterStatus(node)).nodes[0]!.drives[0]!
+    const [used, free] = df().map(Number)
+    return Math.abs(totalBytes - freeBytes - used!) < 32 * MIB && Math.abs(freeBytes - free!) < 32 * MIB
+  })
+})
+
+test('a handover takes the database off a full disk, and names the host that has no room', mounts, async (t) => {
+  const cluster = await JoinedCluster.started({ env: { ANVIL_STANDBYS: '0' } }, { ANVIL_HOST_NAME: 'first' })
+  const first = cluster.nodes[0]!
+  const second = await cluster.prepare({ ANVIL_JOIN: (await cluster.invite()).token, ANVIL_HOST_NAME: 'second' })
+  mkdirSync(second.stateDir)
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'mode=755,size=1g', 'anvil-test', second.stateDir])
+  t.after(async () => {
+    for (const node of cluster.running) await node.kill()
+    execFileSync('umount', ['-l', second.stateDir])
+    await cluster.dispose()
+  })
+  await second.start()
+  await cluster.untilProtected(1)
+  const handOver = (to: string) => first.anvil('admin', 'metadata', 'hand-over', '--to', to)
+  const filler = fill(second.stateDir, 35 * MIB)
+  assert.match((await handOver('second')).stderr, /node second.* cannot take the database: .*more free space/)
+  rmSync(filler)
+  assert.match((await handOver('second')).stdout, /node second.* runs the database now/)
+  fill(second.stateDir, 35 * MIB)
+  await untilCheck(first, 'metadata-full', /on node second/)
+  const back = await handOver('first')
+  assert.equal(back.code, 0, back.stderr)
+  await until('uploads work again', () => cluster.write(second).then(() => true))
 })
 
 test('a first start says that the volume is too small, has too few inodes, or is read-only', mounts, async (t) => {

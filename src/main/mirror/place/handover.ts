@@ -90,11 +90,16 @@ export class Handover {
         await dropSlots(client, [HANDOVER_SLOT])
         await client.query('SELECT pg_create_physical_replication_slot($1, true)', [HANDOVER_SLOT])
       })
-      await node.calls.call(target, PREPARE, null)
+      await node.calls.call(target, PREPARE, null).catch((cause: Error) => {
+        throw new AdminError(`node ${target} cannot take the database: ${cause.message}`, 'Refused', { cause })
+      })
       return await this.#give(target, { cause: 'command', leftMs: () => DAY_MS })
     } catch (error) {
       if (place.host === node.nodeId) await node.calls.callEach([target], CANCEL, null)
-      throw error
+      if (error instanceof AdminError) throw error
+      node.logger.warn({ err: error }, 'this node cannot hand the database over')
+      const message = `node ${node.nodeId} cannot hand the database over: ${(error as Error).message}`
+      throw new AdminError(message, 'Refused', { cause: error })
     } finally {
       logs.isHandingOver = false
     }

@@ -70,6 +70,7 @@ export function watchHealth(
     }),
     (part) => Promise.resolve(part.stop()),
   )
+  node.state.health = health
   const stops = new StopQuestions(health, {
     metadata: region,
     codeOf: (drives) => storage.groups.codeOf(drives),
@@ -108,6 +109,7 @@ function liveFacts(node: NodeProcess, storage: StorageRuntime, cluster: NodeClus
     'global-database-away': global.state === 'away' && failure === '' ? [global.reason] : [],
     'drives-unseen': unseenDrives(membership.self.drives.length, membership.members),
     'metadata-blocked': failure === '' ? [obstacle] : [],
+    'metadata-full': gate.hasHitFullDisk ? ['Postgres refuses writes, because its disk is full'] : [],
   }
   return {
     members: membership.members,

@@ -1,6 +1,7 @@
 /** The `anvil admin metadata` commands that a node runs itself, also while it waits for its database. */
 import { AdminError } from '../../../shared/admin-error.ts'
 import type { NodeId } from '../../../shared/ids.ts'
+import type { Names } from '../../../shared/text/names.ts'
 import type { AdminRoutes } from '../admin-socket.ts'
 import { leaseMsAmong } from '../lease.ts'
 import { VERSION } from '../version.ts'
@@ -25,7 +26,12 @@ export const restoreContext = (parts: MirrorParts, standby: RestoreContext['stan
   version: VERSION,
 })
 
-export function mirrorRoutes(parts: MirrorParts, { handover, restoreStandby }: Succession): AdminRoutes {
+/** @param names the names of the nodes, or null while this node starts */
+export function mirrorRoutes(
+  parts: MirrorParts,
+  { handover, restoreStandby }: Succession,
+  names: () => Names | null,
+): AdminRoutes {
   const { node, place, logs } = parts
   const move = new MetadataMove(parts, VERSION)
   const resume = resumeCommits(parts)
@@ -58,12 +64,16 @@ export function mirrorRoutes(parts: MirrorParts, { handover, restoreStandby }: S
     'POST /metadata/move/cancel': () => alone('a move', () => move.cancel()),
     'POST /metadata/resume': resume,
     'POST /metadata/hand-over': async (query) => {
-      const to = (query.get('to') ?? node.nodeId) as NodeId
+      const [known, given] = [names(), query.get('to') ?? node.nodeId]
+      const isId = given === node.nodeId || node.cluster.nodeIds.includes(given as NodeId)
+      const to = (isId || known === null ? given : known.findNode(given)) as NodeId
+      const named = (text: string): string => known?.inText(text) ?? text
       const done = await handover.to(to).catch((error: unknown) => {
         node.logger.warn({ reason: (error as Error).message }, 'a handover of the database has failed')
+        if (error instanceof AdminError) error.message = named(error.message)
         throw error
       })
-      return { to: node.calls.nameOf(to), ...done }
+      return { to: named(node.calls.nameOf(to)), ...done }
     },
   }
 }

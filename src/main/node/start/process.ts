@@ -24,6 +24,7 @@ import type { StatusSource } from '../../grpc/cluster-service.ts'
 import type { GatewayHost } from '../threads/runtime.ts'
 import type { Inquiries } from './inquiries.ts'
 import type { StartedParts } from './started-parts.ts'
+import type { HealthMonitor } from '../../health/monitor.ts'
 
 /** The context that every later step of a node's start receives. */
 export interface NodeProcess {
@@ -67,6 +68,7 @@ export interface NodeState {
   mirror: MetadataMirror | null
   further: FurtherDatabases | null
   keyWatch: KeyWatch | null
+  health: HealthMonitor | null
   status: StatusSource | null
   traffic: RegionTraffic | null
   inquiries: Inquiries | null
@@ -111,6 +113,7 @@ export async function prepareProcess(
     mirror: null,
     further: null,
     keyWatch: null,
+    health: null,
     status: null,
     traffic: null,
     inquiries: null,

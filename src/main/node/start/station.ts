@@ -70,7 +70,7 @@ export async function openStation(node: NodeProcess, waiting: () => void): Promi
   })
   parts.add('logs of the metadata', mirror.logs, (part) => part.each((watch) => watch.stop()))
   const succession: Succession = parts.add('standby of the database', new Succession(mirror), (part) => part.stop())
-  const routes = mirrorRoutes(mirror, succession)
+  const routes = mirrorRoutes(mirror, succession, () => state.health?.names ?? null)
   routes['*'] = () => {
     const obstacle = mirror.logs.isWatching ? mirror.logs.obstacle : ''
     throw new AdminError(obstacle === '' ? 'this node is still starting' : `this node waits: ${obstacle}`)

@@ -41,7 +41,7 @@ export interface NodeStorage {
  * @param options the options of `startNode`
  */
 export async function openStorage(
-  { config, logger, signal, parts, nodeId, native, state, nodes, view }: NodeProcess,
+  { config, logger, signal, parts, nodeId, native, gate, state, nodes, view }: NodeProcess,
   { mirrorParts: { place } }: NodeStation,
   options: PrepareOptions,
 ): Promise<NodeStorage> {
@@ -73,6 +73,7 @@ export async function openStorage(
       {
         thread: 'main',
         native,
+        gate,
         logger,
         tracer,
         tap,

@@ -123,7 +123,10 @@ export interface GatewayRuntime extends Pick<Gateway, 'serve' | 'listen' | 'drai
   traffic(): TrafficCounts
 }
 
-type StorageHost = Pick<GatewayHost, 'native' | 'logger' | 'tracer' | 'tap' | 'view' | 'thread' | 'changed'> & {
+type StorageHost = Pick<
+  GatewayHost,
+  'native' | 'logger' | 'tracer' | 'tap' | 'view' | 'thread' | 'changed' | 'gate'
+> & {
   databaseAdded?(): void
   pollPauseMs?(): number
   nodes?(): number
@@ -147,6 +150,7 @@ export async function openStorageRuntime(
     requestsOnly: host.thread !== 'main',
     onBatch: metrics.batch,
     onRoundTrip: metrics.roundTrip,
+    onDiskFull: () => host.gate.hitFullDisk(),
     nodes: () => host.nodes?.() ?? 1,
     connections: connectionsOf(host.thread, config) - DIRECTORY_CONNECTIONS,
   }

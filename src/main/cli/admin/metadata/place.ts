@@ -15,7 +15,7 @@ export function addPlaceCommands(metadata: Command): void {
   metadata
     .command('hand-over')
     .description('hand the embedded Postgres to the node on this host; requests wait for some seconds')
-    .option('--to <node>', 'the id of another node that shall run it')
+    .option('--to <node>', 'the name or id of another node that shall run it')
     .action(handOver)
   metadata
     .command('move')
