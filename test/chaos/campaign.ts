@@ -9,9 +9,11 @@ import { startPostgres } from '../support/postgres.ts'
 import { BUCKET, CheckedStore } from './checked.ts'
 import { Deck } from './deck.ts'
 import { checkEnding } from './ending.ts'
+import { failedTransitions } from './failed-transitions.ts'
 import { claimedLoss } from './faults/claims.ts'
 import { driveFaults, mountSmallDrive, unmountSmallDrive } from './faults/drives.ts'
 import type { Fault, Planned } from './faults/fault.ts'
+import { fullDiskFaults } from './faults/full-disks.ts'
 import { networkFaults } from './faults/network.ts'
 import { postgresFaults } from './faults/postgres.ts'
 import { operatorFaults } from './faults/operators.ts'
@@ -95,6 +97,7 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
     if (stage.classes.isDefined && transitions.of('objects') === 0) findings.add('no transition', transitions.text)
     store.checkHistories(beganMs)
     const errors = readLogs(cluster.nodes, findings)
+    const causes = failedTransitions(cluster.nodes, weather, findings)
     const failed = weather.outcomes.filter(isFailure).length
     console.log(
       [
@@ -104,6 +107,8 @@ export async function runCampaign(options: CampaignOptions): Promise<number> {
         `verdicts: ${named} awaited (${slowestNamedMs} ms at most), ${clean} times clean after the repair (${slowestCleanMs} ms at most), ${samples} samples`,
         `${histories.rounds.length} histories of every operation were right`,
         transitions.text,
+        ...causes.map((line) => `  ${line}`),
+        'requests:',
         ...Object.entries(store.counts)
           .toSorted(([a], [b]) => (a < b ? -1 : 1))
           .map(([what, count]) => `  ${count} × ${what}`),
@@ -202,6 +207,7 @@ async function playFaults(
     ...postgresFaults,
     ...networkFaults,
     ...driveFaults,
+    ...fullDiskFaults,
     ...operatorFaults,
     ...snapshotFaults,
     claimedLoss,
@@ -270,13 +276,8 @@ async function untilAlone(stage: Stage, running: ReadonlySet<Promise<void>>): Pr
   }
 }
 
-async function play(
-  { weather, findings, taken, verdicts }: Stage,
-  fault: Fault,
-  planned: Planned,
-  beganMs: number,
-  losers: string[],
-): Promise<void> {
+async function play(stage: Stage, fault: Fault, planned: Planned, beganMs: number, losers: string[]): Promise<void> {
+  const { weather, findings, taken, verdicts } = stage
   const began = at(beganMs)
   const fromMs = performance.now()
   weather.begins(planned.text)
@@ -286,6 +287,7 @@ async function play(
   const alone = weather.running === 1
   let said: string | void = undefined
   try {
+    if (fault.changesCluster === true) await stage.leaveGarbage()
     said = await planned.play()
   } catch (error) {
     findings.add(`a fault that did not go as planned: ${fault.name}`, (error as Error).message.slice(0, 3000))

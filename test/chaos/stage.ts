@@ -13,12 +13,15 @@ import type { ChaosNetwork } from './network.ts'
 import type { Random } from './random.ts'
 import { Verdicts } from './verdicts.ts'
 import type { Weather } from './weather.ts'
+import { put, remove } from './writes.ts'
 
 /** Others keep the machine busy. */
 const PATIENCE_MS = 180_000
 const MAX_STARTS = 5
 /** At once. */
 const READ_BACK = 20
+/** One size for full copies, and one for the erasure code. */
+const GARBAGE_BYTES = [50_000, 300_000]
 
 /** Blobs whose code is narrower than that of the widest open group of their class. */
 const NARROW_BLOBS = `
@@ -49,6 +52,7 @@ export class Stage {
   readonly #up = new Set<number>()
   readonly #paused = new Set<number>()
   readonly #watch: NodeJS.Timeout
+  #deleted = 0
 
   constructor({
     cluster,
@@ -206,6 +210,16 @@ export class Stage {
     const keys = random.some([...this.store.histories.keys()], READ_BACK)
     const read = await Promise.all(keys.map((key) => this.store.read(random.pick(this.targets), 'GET', key)))
     return `${read.filter(Boolean).length} of ${keys.length} keys read back`
+  }
+
+  /** Writes objects through each node, and deletes them. The status must not count what is left of them as data. */
+  async leaveGarbage(): Promise<void> {
+    const writeAndDelete = async (node: number, size: number): Promise<void> => {
+      const key = `gone/${this.#deleted++}`
+      await put(this.store, node, this.store.values.make(key, size, { encrypted: false }))
+      await remove(this.store, node, [key])
+    }
+    await Promise.all(this.answering.flatMap((node) => GARBAGE_BYTES.map((size) => writeAndDelete(node, size))))
   }
 
   sleep(ms: number): Promise<void> {

@@ -4,6 +4,7 @@ import type { HealthCheck__Output as Check } from '../../src/main/grpc/generated
 import { checksOf, faultsIn, VERDICT_MS } from '../support/verdict.ts'
 import type { Fault, Planned } from './faults/fault.ts'
 import type { Stage } from './stage.ts'
+import { claimedRisk, hasObjectAtRisk, unnamedOutage } from './status-rules.ts'
 
 /** What the verdict must say: one of these checks, about each of these nodes. */
 export interface Expected {
@@ -38,7 +39,10 @@ export class Verdicts {
   readonly #episodes: Episode[] = []
   /** For each node: what its last sample had without a cause. */
   readonly #unexplained = new Map<number, string[]>()
+  /** For each node: the rules that its last sample has broken. */
+  readonly #brokenRules = new Map<number, number[]>()
   #belowFullMs = -Infinity
+  #atRiskMs = -Infinity
   #timer: NodeJS.Timeout | undefined
 
   constructor(stage: Stage) {
@@ -138,6 +142,23 @@ export class Verdicts {
     const again = wrong.filter(({ name }) => this.#unexplained.get(node)?.includes(name))
     this.#unexplained.set(node, again.length > 0 ? [] : wrong.map(({ name }) => name))
     if (again.length > 0) this.#stage.findings.add('a false verdict', `node ${node}: ${told(again)}`)
+    await this.#checkRules(node, checks)
+  }
+
+  async #checkRules(node: number, checks: readonly Check[]): Promise<void> {
+    const recent = this.#episodes.filter(({ endedMs }) => performance.now() - endedMs < VERDICT_MS)
+    const absent = recent.some(({ fault }) => fault.isOfNetwork === true)
+      ? this.#stage.all
+      : recent.flatMap(({ nodes }) => nodes.filter((one) => one >= 0))
+    // If a fault has the database, nothing can be refuted.
+    if (await hasObjectAtRisk(this.#stage, new Set(absent).size).catch(() => true)) this.#atRiskMs = performance.now()
+    const broken = [
+      unnamedOutage(this.#stage, checks),
+      performance.now() - this.#atRiskMs < VERDICT_MS ? null : claimedRisk(checks),
+    ]
+    const again = this.#brokenRules.get(node)?.flatMap((rule) => broken[rule] ?? []) ?? []
+    for (const text of again) this.#stage.findings.add('a status that breaks a rule', `node ${node}: ${text}`)
+    this.#brokenRules.set(node, again.length > 0 ? [] : broken.flatMap((text, rule) => (text === null ? [] : [rule])))
   }
 
   #isExplained({ name, subjects }: Check): boolean {

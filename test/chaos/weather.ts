@@ -18,11 +18,14 @@ export class Weather {
   /** So many have begun. */
   begun = 0
   readonly #faults = new Set<string>()
+  /** When each fault began and ended, in milliseconds since 1970. */
+  readonly #periods: { fault: string; fromMs: number; toMs: number }[] = []
   #lastMs = -Infinity
 
   begins(fault: string): void {
     this.begun++
     this.#faults.add(fault)
+    this.#periods.push({ fault, fromMs: Date.now(), toMs: Infinity })
   }
 
   get running(): number {
@@ -31,7 +34,13 @@ export class Weather {
 
   ends(fault: string): void {
     this.#faults.delete(fault)
+    this.#periods.find((one) => one.fault === fault && one.toMs === Infinity)!.toMs = Date.now()
     this.#lastMs = performance.now()
+  }
+
+  /** The latest fault whose traces may be seen at this time, which is in milliseconds since 1970. */
+  faultAt(timeMs: number): string | undefined {
+    return this.#periods.findLast(({ fromMs, toMs }) => fromMs <= timeMs && timeMs - toMs <= CALM_AFTER_MS)?.fault
   }
 
   /** Nothing was done to the cluster when the request began, nor a while before. */

@@ -18,6 +18,7 @@ const LEFT_BYTES = [64 * 1024, 1024 * 1024, 8 * 1024 * 1024]
 
 const emptied: Fault = {
   name: 'drive lost',
+  changesCluster: true,
   weight: 2,
   alone: true,
   draw(stage, random) {
@@ -50,6 +51,7 @@ const emptied: Fault = {
 
 const died: Fault = {
   name: 'drive died',
+  changesCluster: true,
   weight: 2,
   alone: true,
   draw(stage, random) {

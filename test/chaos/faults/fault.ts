@@ -11,6 +11,8 @@ export interface Fault {
   always?: boolean
   /** It cuts or slows links, so that any node may seem to be away. @default false */
   isOfNetwork?: boolean
+  /** It adds, removes or moves hosts or drives. Objects are deleted just before. @default false */
+  changesCluster?: boolean
   /** @default always */
   possible?(stage: Stage): boolean
   /** Draws all that it needs before its first wait. */

@@ -27,6 +27,7 @@ const BEGUN_BYTES = 16 * 1024 * 1024
 
 const drain: Fault = {
   name: 'drain',
+  changesCluster: true,
   weight: 4,
   draw(stage, random) {
     const nodes = random.some(freeNodes(stage, random, 2) ?? [], 2)
@@ -76,6 +77,7 @@ const drain: Fault = {
 
 const rebalancing: Fault = {
   name: 'rebalancing',
+  changesCluster: true,
   weight: 2,
   draw(stage, random) {
     const nodes = random.some(freeNodes(stage, random, 2) ?? [], 2)
@@ -134,6 +136,7 @@ const rebalancing: Fault = {
 /** State, keys and drive are gone. The new host has the address of the old one, and another identity. */
 const hostLost: Fault = {
   name: 'host lost',
+  changesCluster: true,
   weight: 2,
   alone: true,
   draw(stage, random) {
@@ -164,6 +167,7 @@ const hostLost: Fault = {
 
 const zone: Fault = {
   name: 'zone',
+  changesCluster: true,
   weight: 2,
   alone: true,
   draw(stage, random) {
