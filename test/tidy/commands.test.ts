@@ -51,6 +51,57 @@ test('the commands of Anvil that the pages name exist, with their options', asyn
   assert.deepEqual(wrong, [])
 })
 
+const sources = handWritten(['src'], ['.ts', '.tsx']).filter(({ file }) => !/\.test\.ts$|\/examples\.ts$/.test(file))
+const withoutComments = (text: string) => text.replaceAll(/\/\*\*.*?\*\/|^\s*\/\/[^\n]*/gms, '')
+const wordsOf = (line: string) => line.replaceAll(/\$\{[^}]*\}/g, 'VALUE').match(/\S+/g) ?? []
+
+test('the commands that messages name exist, with their options', async () => {
+  const anvil = await allCommands()
+  const wrong = sources.flatMap(({ file, text }) =>
+    [...withoutComments(text).matchAll(/[`"]anvil( (?:admin|cluster|models|--)[^`"\\\n]*)\\?[`"]/g)].flatMap(
+      ([, line]) => {
+        const mistake = mistakeIn(anvil, wordsOf(line!))
+        return mistake === null ? [] : [`${file}: anvil${line}: ${mistake}`]
+      },
+    ),
+  )
+  assert.deepEqual(wrong, [])
+})
+
+test('a suggested command gets its values through shared/text/command.ts, and lacks no argument', async () => {
+  const anvil = await allCommands()
+  const names = [...anvil.commands.map((one) => one.name()), '--join'].join('|')
+  const withValue = new RegExp(
+    `(command(?:Line)?\`)?\\b(anvil (?:${names})|mc admin|aws -)([-\\w:/. ]*\\$\\{[^\`]*)`,
+    'g',
+  )
+  const found = sources.flatMap(({ file, text }) =>
+    [...withoutComments(text).matchAll(withValue)].map(([, tag, start, rest]) => ({ file, tag, line: start! + rest! })),
+  )
+  // These two are no suggestions: the name of an entry in the audit log, and the input of a hash.
+  const unquoted = found.filter(
+    ({ tag, line }) => tag === undefined && !/^anvil (admin \$\{pathOf|token \$\{scope)/.test(line),
+  )
+  assert.deepEqual(unquoted, [])
+  const built = found.filter(({ tag, line }) => tag !== undefined && line.startsWith('anvil'))
+  assert.ok(built.length > 20)
+  assert.deepEqual(
+    built.filter(({ line }) => !isComplete(anvil, wordsOf(line).slice(1))),
+    [],
+  )
+})
+
+function isComplete(command: Command, words: readonly string[]): boolean {
+  const next = command.commands.find((one) => one.name() === words[0])
+  if (next !== undefined) return isComplete(next, words.slice(1))
+  const takesValue = (word = '') => command.options.some(({ long, required }) => required && long === word)
+  const given = words.filter((word, i) => !word.startsWith('--') && !takesValue(words[i - 1]))
+  return (
+    command.options.every(({ long, mandatory }) => !mandatory || words.includes(long!)) &&
+    given.length >= command.registeredArguments.filter(({ required }) => required).length
+  )
+}
+
 /** The first word that the command does not know. */
 function mistakeIn(command: Command, [word, ...others]: readonly string[]): string | null {
   // A word such as COMMAND stands for any word.

@@ -3,7 +3,7 @@ import type { ClientBase } from 'pg'
 import { inTransaction } from '../postgres/connection.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 import { AdminError } from '../../shared/admin-error.ts'
-import { shellWord } from '../../shared/text/shell-word.ts'
+import { command } from '../../shared/text/command.ts'
 import { grant } from './grants.ts'
 import { insertApp, KEY_IS_DISABLED, RATE_LIMIT, wrapAppSecret } from '../directory/apps.ts'
 import { FIRST_TENANT } from '../directory/deployment.ts'
@@ -148,7 +148,7 @@ export async function rotateSecret(client: ClientBase, keyring: Keyring, clientI
   if (!rowCount)
     throw new AdminError(
       `app ${clientId} has two live secrets already; drop the old one first: ` +
-        `anvil admin app drop-old-secret --app ${clientId}`,
+        command`anvil admin app drop-old-secret --app ${clientId}`,
     )
   return { accessKey: clientId, secretKey }
 }
@@ -200,7 +200,7 @@ async function requireWouldWork(client: ClientBase, clientId: string): Promise<v
     throw new AdminError(`access key ${clientId} has expired: make a new one, or give it a later expiry first`)
   if (key?.state === 'user-disabled')
     throw new AdminError(
-      `the user of access key ${clientId} is disabled: run \`mc admin user enable ALIAS ${shellWord(key.name)}\` first`,
+      `the user of access key ${clientId} is disabled: run ${command`mc admin user enable ALIAS ${key.name}`} first`,
     )
 }
 

@@ -2,6 +2,7 @@
 import { AnvilError } from '../../shared/errors.ts'
 import type { DriveId, NodeId } from '../../shared/ids.ts'
 import { AdminError } from '../../shared/admin-error.ts'
+import { command } from '../../shared/text/command.ts'
 import type { DriveRecord, LossCost } from '../metadata/contract.ts'
 import { requireNoDatabaseHost } from './drains.ts'
 import { noteOperator } from './journal.ts'
@@ -34,7 +35,7 @@ export async function replaceDrive(region: Region, driveId: DriveId, { force, is
   if (!force && drive.state === 'active') {
     requireReadable(`drive ${path}`, cost)
     if (drive.isThere && drive.drain?.state !== 'empty') {
-      const remedy = `Empty it first with \`anvil admin drain drive ${driveId}\`, or use --force`
+      const remedy = `Empty it first with ${command`anvil admin drain drive ${driveId}`}, or use --force`
       throw new AdminError(
         `drive ${path} works and is not drained. If it is given up, ${costText(cost)}. ${remedy}`,
         'NeedsForce',
@@ -60,7 +61,7 @@ export async function takeDriveBack(region: Region, driveId: DriveId): Promise<v
     throw new AdminError(`no drive ${driveId} was given up: \`anvil admin drive list\` shows all of them`)
   if (!(await region.metadata.nodes.list()).some(({ nodeId }) => nodeId === drive.nodeId)) {
     throw new AdminError(
-      `the node of drive ${driveId} was removed: run \`anvil admin node remove --undo ${drive.nodeId}\` first`,
+      `the node of drive ${driveId} was removed: run ${command`anvil admin node remove --undo ${drive.nodeId}`} first`,
     )
   }
   await region.metadata.drives.setState(driveId, 'active')

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { isatty } from 'node:tty'
 import type { Config } from '../config/contract.ts'
 import type { RunningNode } from '../node/node.ts'
+import { commandLine } from '../../shared/text/command.ts'
 
 export function welcome(
   config: Config,
@@ -82,12 +83,12 @@ function toTry(config: Config, endpoint: string, firstApp: FirstApp | null): str
       ? '    npx anvil mb anvil://photos && npx anvil cp README.md anvil://photos/ && npx anvil ls anvil://photos'
       : '    anvil mb anvil://photos && anvil ls',
     '  With other clients:',
-    `    export AWS_ACCESS_KEY_ID=${access} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${config.region} ` +
-      `AWS_DEFAULT_REGION=${config.region} AWS_ENDPOINT_URL=${endpoint}`,
+    commandLine`    export AWS_ACCESS_KEY_ID=${access} AWS_SECRET_ACCESS_KEY=${secret} AWS_REGION=${config.region} ` +
+      commandLine`AWS_DEFAULT_REGION=${config.region} AWS_ENDPOINT_URL=${endpoint}`,
     '    aws s3 ls',
     `    rclone lsd ":s3,provider=Other,env_auth=true,endpoint='${endpoint}',region=${config.region}:"`,
-    `    curl -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' --aws-sigv4 aws:amz:${config.region}:s3 --user ` +
-      `"$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" ${endpoint}/`,
+    commandLine`    curl -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' --aws-sigv4 aws:amz:${config.region}:s3 --user ` +
+      commandLine`"$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" ${endpoint}/`,
     '',
   ]
 }

@@ -8,6 +8,7 @@ import type { DeploymentId } from '../../shared/ids.ts'
 import type { Config } from '../config/contract.ts'
 import { describe, isUnavailable, withClient } from '../postgres/connection.ts'
 import type { Logger } from '../../shared/logger.ts'
+import { command } from '../../shared/text/command.ts'
 import { migrate, MIGRATIONS, SchemaError, schemaState } from '../postgres/migrate.ts'
 import { ofDeployment, unlessEmpty } from '../postgres/own-databases.ts'
 import { checkDatabase } from '../postgres/requirements.ts'
@@ -115,7 +116,7 @@ async function join(config: Config, servers: Servers, { logger, signal }: Prepar
         return setDefaultEndpoint(client, config.region, s3Endpoint(config))
       throw new DeploymentError(
         `region ${config.region} (REGION) is not registered: ` +
-          `run \`anvil admin regions create --name ${config.region}\`, or correct REGION`,
+          `run ${command`anvil admin regions create --name ${config.region}`}, or correct REGION`,
       )
     }),
   )

@@ -1,6 +1,6 @@
 /** Runs all checks, and turns what they find into the list that operators see. Pure. */
 import type { Names } from '../../shared/text/names.ts'
-import { shellWord } from '../../shared/text/shell-word.ts'
+import { rewrite, shellWord } from '../../shared/text/command.ts'
 import { sumOfRisks } from '../placement/loss-risk.ts'
 import { CHECK_NAMES, CHECKS, kindOf, type CheckName, type Severity } from './catalogue.ts'
 import { classFindings } from './checks/classes.ts'
@@ -127,6 +127,7 @@ function detailsOf(found: readonly Finding[], names: Names): string[] {
 
 /** Also in the commands that the text suggests, because they may be run on another host that has the same path. */
 const withHost = (text: string, path: string, host: string): string =>
-  text
-    .replace(`drive ${path}`, () => `drive ${host}:${path}`)
-    .replaceAll(`replace ${shellWord(path)}`, () => `replace ${shellWord(`${host}:${path}`)}`)
+  rewrite(text, {
+    sentence: (piece) => piece.replace(`drive ${path}`, () => `drive ${host}:${path}`),
+    command: (piece) => piece.replace(` ${shellWord(path)}\``, () => ` ${shellWord(`${host}:${path}`)}\``),
+  })

@@ -8,6 +8,7 @@ import { AnvilError } from '../../shared/errors.ts'
 import type { DeploymentId, NodeId } from '../../shared/ids.ts'
 import type { Happening } from '../../shared/journal.ts'
 import { markOfSecret } from '../../shared/secret-mark.ts'
+import { commandLine } from '../../shared/text/command.ts'
 import { parseAddress } from '../cluster/transport/addresses.ts'
 import { PeerRefusal, type Transport } from '../cluster/transport/contract.ts'
 import { secretsOf } from '../config/kept-settings.ts'
@@ -75,9 +76,9 @@ export class Inviter {
       token,
       expiresMs,
       uses,
-      command: `anvil --join ${token}`,
+      command: commandLine`anvil --join ${token}`,
       dockerCommand:
-        `docker run -d --name anvil --restart unless-stopped --network host -e ANVIL_JOIN=${token} ` +
+        commandLine`docker run -d --name anvil --restart unless-stopped --network host -e ANVIL_JOIN=${token} ` +
         '-e ANVIL_CONSOLE_BIND_ADDR=127.0.0.1:9001 -v anvil-data:/data -v anvil-state:/state localhost/anvil',
       ports: this.#ports(),
       warnings: this.#warnings(),

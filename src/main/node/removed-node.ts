@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path'
 import type { NodeId } from '../../shared/ids.ts'
+import { command } from '../../shared/text/command.ts'
 import type { MetadataPart } from '../metadata/contract.ts'
 import { StartError } from './start-error.ts'
 
@@ -19,7 +20,7 @@ export async function requireNotRemoved(
 export const removedNode = (nodeId: NodeId, stateDir: string): StartError =>
   new StartError([
     `node ${nodeId} was removed from the cluster. If that was a mistake, ` +
-      `run "anvil admin node remove --undo ${nodeId}". To use this host as a new node, ` +
+      `run ${command`anvil admin node remove --undo ${nodeId}`} on a host of the cluster. To use this host as a new node, ` +
       `delete ${join(stateDir, 'node.key')} and ${join(stateDir, 'drives.json')} ` +
       'and empty its data folders, then start it',
   ])

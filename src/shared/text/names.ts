@@ -1,5 +1,6 @@
 /** The names by which people know nodes and drives: `host3` and `host3:/mnt/a`. */
 import { AdminError } from '../admin-error.ts'
+import { rewrite } from './command.ts'
 
 export interface NamedNode {
   nodeId: string
@@ -48,8 +49,13 @@ export class Names {
     return drive === undefined ? driveId : `${this.node(drive.nodeId)}:${drive.path}`
   }
 
-  /** Replaces the ids in a message with names. A drive that was given up keeps its id, because its path may be reused. */
+  /** Replaces the ids in a message with names. Its commands keep the ids, which need no quotes and are never ambiguous. */
   inText(text: string): string {
+    return rewrite(text, { sentence: (sentence) => this.#inSentence(sentence) })
+  }
+
+  /** A drive that was given up keeps its id, because its path may be reused. */
+  #inSentence(text: string): string {
     return text
       .replace(DRIVE_ID, (all, driveId: string, path: string | undefined) => {
         const drive = this.#drives.get(driveId)
@@ -88,7 +94,10 @@ export class Names {
     const meant = found.filter(({ state }) => (state === 'lost') === isLost)
     const ids = (meant.length > 0 ? meant : found).map(({ driveId }) => driveId)
     if (ids.length === 0)
-      throw new AdminError(`there is no drive ${name}: \`anvil admin drive list\` shows all of them`)
+      throw new AdminError(
+        `there is no drive ${name}: \`anvil admin drive list\` shows all of them. ` +
+          `If its disk has moved to another host, run this command on ${host}`,
+      )
     if (ids.length > 1) throw new AdminError(`several drives are called ${name}: name one of ${ids.join(', ')}`)
     return ids[0]!
   }

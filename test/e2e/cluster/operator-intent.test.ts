@@ -1,10 +1,11 @@
 /** In a cluster that grew by token, commands act on what the operator means, and what is revoked ends. */
 // @set safety
 import assert from 'node:assert/strict'
-import { renameSync } from 'node:fs'
+import { mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { HeadObjectCommand, PutObjectCommand } from '@aws-sdk/client-s3'
+import { splitCommands } from '../../../src/shared/text/command.ts'
 import { bytes } from '../../support/bytes.ts'
 import { blockWith } from '../../support/console/pages.ts'
 import { anvilSays } from '../../support/hub-client.ts'
@@ -13,6 +14,7 @@ import type { NodeProcess } from '../../support/node-process.ts'
 import { play } from '../../support/play.ts'
 import { signedRequest } from '../../support/raw-http.ts'
 import { until } from '../../support/until.ts'
+import { untilCheck } from '../../support/verdict.ts'
 
 let cluster: JoinedCluster
 let first: NodeProcess
@@ -29,6 +31,13 @@ const states = async () =>
 async function assertEnded(token: string) {
   const node = await cluster.prepare({ ANVIL_JOIN: token })
   await assert.rejects(node.start(), /the token was revoked/)
+}
+
+/** Runs the command that a message suggests in a shell, as it is printed. */
+function follow(node: NodeProcess, message: string, part: string, more = '') {
+  const printed = splitCommands(message).find((piece) => piece.startsWith('`') && piece.includes(part))
+  assert.ok(printed !== undefined, message)
+  return play([{ page: 'message', line: 1, text: `${printed.slice(1, -1)} ${more}` }], { node })
 }
 
 test('a key that the database needs is not replaced', async () => {
@@ -99,24 +108,35 @@ test('the first host remembers its region, and names a setting that contradicts 
 
 test('the old path of a disk that has moved to another host does not name that drive', async () => {
   const third = cluster.running[2]!
-  const [old, moved] = [third.drives[0]!, join(first.dir, 'moved')]
+  const [old, moved] = [join(third.dir, `Tom's "old" \`disk\` $1`), join(first.dir, 'moved')]
+  mkdirSync(old)
+  await third.admin('drive', 'add', old)
+  const refusal = (await third.anvil('admin', 'drive', 'replace', old)).stderr
+  assert.match(await follow(first, refusal, 'drain drive', '--cancel'), /is used again/)
   await third.stop()
   renameSync(old, moved)
   await first.admin('drive', 'add', moved)
   await third.start()
   assert.match((await third.anvil('admin', 'drain', 'drive', old, '--no-wait')).stderr, /has moved to/)
-  const { nodeId } = await clusterStatus(third)
-  assert.match(await third.admin('drive', 'replace', `${nodeId}:${old}`), /has moved to .*, and stays in use/)
+  const { details, next } = await untilCheck(first, 'drive-down', /has moved to another host/)
+  await assert.rejects(follow(first, next, 'drive replace'), /has moved to another host, run this command on/)
+  assert.match(await follow(third, details.join(), 'drive replace'), /has moved to .*, and stays in use/)
   const active = async () =>
     (await first.sql('SELECT FROM drives WHERE state = 0 AND path = ANY ($1)', [[old, moved]])).length
   await until('the old path has a new drive', async () => (await active()) === 2)
 })
 
-test('a removed node stops, and all invitations end', async () => {
+test('a removed node stops, reads no status, and may come back; all invitations end', async () => {
   const third = cluster.running[2]!
   const { token } = await cluster.invite('--uses', '2', '--valid', '7d')
-  await first.admin('node', 'remove', '--force', (await clusterStatus(third)).nodeId)
+  const readStatus = () => third.anvil('cluster', 'events', '--host', first.env['GRPC_BIND_ADDR']!)
+  assert.equal((await readStatus()).code, 0)
+  const removed = await first.admin('node', 'remove', '--force', (await clusterStatus(third)).nodeId)
+  assert.match(removed, /still has the secrets/)
   await assertEnded(token)
   await until('it has stopped', () => !third.running, { timeoutMs: 120_000, detail: () => third.logTail() })
   assert.match(third.log(), /was removed from the cluster. If that was a mistake/)
+  assert.match((await readStatus()).stderr, /this host was removed from the cluster/)
+  await follow(first, third.log().slice(third.log().indexOf('If that was a mistake')), 'remove --undo')
+  await until('its commands work again', async () => (await readStatus()).code === 0)
 })

@@ -1,4 +1,5 @@
 /** The lines that set up a client with a new key. */
+import { shellWord } from '../../../shared/text/command.ts'
 
 export interface Connection {
   userName: string
@@ -21,7 +22,7 @@ export function linesFor(client: Client, { userName, id, secret, endpoint, regio
         .map(([name, value]) => {
           // Without `--`, the AWS CLI takes a value that begins with a hyphen for an option.
           const guard = value.startsWith('-') ? '-- ' : ''
-          return `aws configure set --profile ${profile} ${guard}${name} ${quoted(value)}\n`
+          return `aws configure set --profile ${profile} ${guard}${name} ${shellWord(value)}\n`
         })
         .join('')
     case 'rclone':
@@ -42,8 +43,4 @@ export function linesFor(client: Client, { userName, id, secret, endpoint, regio
 }
 
 const assignments = (values: Record<string, string>): string[] =>
-  Object.entries(values).map(([name, value]) => `${name}=${quoted(value)}`)
-
-/** Quotes a value for a POSIX shell. A plain value gets no quotes, because `docker run --env-file` would keep them. */
-const quoted = (value: string): string =>
-  /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`
+  Object.entries(values).map(([name, value]) => `${name}=${shellWord(value)}`)

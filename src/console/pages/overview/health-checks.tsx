@@ -3,6 +3,7 @@ import type { VNode } from 'preact'
 import { type HealthCheck, shortened } from '../../api/cluster.ts'
 import { Icon } from '../../ui/icons.tsx'
 import { InviteButton } from './invitation.tsx'
+import { splitCommands } from '../../../shared/text/command.ts'
 
 const BADGES: Readonly<Record<string, string>> = { critical: 'bad', warning: 'warn' }
 
@@ -35,4 +36,4 @@ export function HealthChecks({ checks }: { checks: readonly HealthCheck[] }): VN
 
 /** Shows what stands between backticks as code. */
 const withCode = (text: string): (VNode | string)[] =>
-  text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))
+  splitCommands(text).map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part.slice(1, -1)}</code>))

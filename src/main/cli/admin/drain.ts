@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { AdminError } from '../../../shared/admin-error.ts'
+import { command } from '../../../shared/text/command.ts'
 import type { RegionMetadata } from '../../metadata/region/whole-region.ts'
 import { beginDrain, cancelDrain, driveToDrain, nodeToDrain, type DrainTarget } from '../../admin/drains.ts'
 import { setRate } from '../../admin/rates.ts'
-import { shellWord } from '../../../shared/text/shell-word.ts'
 import { drainText, driveName } from '../cluster/table.ts'
 import type { ClusterClient } from '../cluster/grpc-client.ts'
 import { operatorName } from '../operator.ts'
@@ -65,7 +65,7 @@ const findDrive =
     return {
       ...drive,
       shown: `drive ${shown}`,
-      next: `run \`anvil admin drive replace ${shellWord(shown)}\`, and take the disk out`,
+      next: `run ${command`anvil admin drive replace ${shown}`}, and take the disk out`,
     }
   }
 
@@ -80,7 +80,7 @@ const findNode =
     return {
       ...node,
       shown: `node ${names.node(nodeId)}`,
-      next: `stop it, and run \`anvil admin node remove ${names.node(nodeId)}\``,
+      next: `stop it, and run ${command`anvil admin node remove ${names.node(nodeId)}`}`,
     }
   }
 

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { AdminError } from '../../../shared/admin-error.ts'
 import { formatBytes } from '../../../shared/amounts.ts'
 import { type DriveId, isId128 } from '../../../shared/ids.ts'
+import { command } from '../../../shared/text/command.ts'
 import { replaceDrive, takeDriveBack } from '../../admin/losses.ts'
 import { driveIn, drivesOfHost } from '../../admin/host-drives.ts'
 import { KnownDrives } from '../../cluster/drives/known-drives.ts'
@@ -66,7 +67,9 @@ async function replace(name: string, force: boolean): Promise<void> {
       return [`drive ${driveId} is given up: ${cost}.`, NEW_DRIVE]
     })
     // The path may soon have another drive, so this command needs the id.
-    printLine(`As long as the old drive has its shards, \`anvil admin drive replace --undo ${driveId}\` uses it again.`)
+    printLine(
+      `As long as the old drive has its shards, ${command`anvil admin drive replace --undo ${driveId}`} uses it again.`,
+    )
   })
 }
 

@@ -1,6 +1,7 @@
 /** A bucket that exists only for one run of `anvil bench`. */
 import { randomBytes } from 'node:crypto'
 import { formatCount } from '../../../shared/amounts.ts'
+import { commandLine } from '../../../shared/text/command.ts'
 import { S3Client, S3Failure, type Connection } from '../../s3/client.ts'
 import { objectPages } from '../files/listing.ts'
 import { deleteObjects } from '../files/objects.ts'
@@ -58,6 +59,8 @@ function removeBucket(client: S3Client, bucket: string): Promise<void> {
 function reportLeftBucket({ endpoint }: Connection, bucket: string, error: unknown): void {
   const why = explained(error, endpoint)
   if (why === null) throw error
-  process.stderr.write(`anvil: the bucket is left (${why.text}). Remove it: anvil rb --force anvil://${bucket}\n`)
+  process.stderr.write(
+    `anvil: the bucket is left (${why.text}). Remove it: ${commandLine`anvil rb --force anvil://${bucket}`}\n`,
+  )
   process.exitCode = EXIT_FAILED
 }

@@ -5,6 +5,7 @@
  */
 import { resolve } from 'node:path'
 import { readCaFile } from '../../../shared/tls/pem-files.ts'
+import { command } from '../../../shared/text/command.ts'
 import { readSecretFile, secretFromFile, textOf } from '../../config/secret-file.ts'
 import { firstAppFile } from '../../directory/first-app-file.ts'
 import { printNotice } from '../output.ts'
@@ -43,7 +44,7 @@ export function connectionOf({ profile, endpoint, tlsCa }: ConnectionOptions): C
     throw new FileCommandError(
       profile === undefined
         ? 'no node runs on this host, and there are no keys for another one: `anvil login http://HOST:9000` saves them'
-        : `there is no profile ${profile} with keys and an endpoint: \`anvil login --profile ${profile}\` makes it`,
+        : `there is no profile ${profile} with keys and an endpoint: ${command`anvil login --profile ${profile}`} makes it`,
     )
   }
   const url = endpoint ?? found.endpoint

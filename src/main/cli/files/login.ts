@@ -7,6 +7,7 @@ import { EXIT_WRONG_USE, FileCommandError } from './outcome.ts'
 import { configuredSettings, credentialsFile, requireEditable, savedSettings } from './profiles.ts'
 import { S3Failure, type Connection, type S3Client } from '../../s3/client.ts'
 import { inSession } from './session.ts'
+import { commandLine } from '../../../shared/text/command.ts'
 
 interface LoginOptions extends ConnectionOptions {
   browser?: boolean
@@ -66,7 +67,7 @@ export async function login(endpoint: string | undefined, options: LoginOptions)
     )
     if (connection!.endsMs !== undefined)
       printLine(`You must sign in again after ${new Date(connection!.endsMs).toLocaleString('en-GB')}`)
-    printLine(`The AWS tools read it too: aws --profile ${profile} s3 ls`)
+    printLine(`The AWS tools read it too: ${commandLine`aws --profile ${profile} s3 ls`}`)
   })
 }
 

@@ -19,7 +19,7 @@ import { nativeErrorKind, type DriveStats, type Native } from '../../../shared/n
 import type { DriveShare } from '../../../shared/native/drives.ts'
 import { lookOnNews, type RegionNews } from '../../../shared/region-news.ts'
 import type { DriveKind } from '../../../shared/s3/storage-classes.ts'
-import { shellWord } from '../../../shared/text/shell-word.ts'
+import { command } from '../../../shared/text/command.ts'
 import type { DriveRecord, MetadataPart } from '../../metadata/contract.ts'
 import { detectKind } from './drive-kind.ts'
 import type { EarlyDrives } from './early-drives.ts'
@@ -234,7 +234,7 @@ export class LocalDrives extends EventEmitter<{
       logger.warn(
         { path, drive: driveId },
         `the drive at ${path} is not in ANVIL_DATA_DIRS, so its data is missing: add its folder, ` +
-          `or run "anvil admin drive replace ${shellWord(path)}" if it is gone for good`,
+          `or run ${command`anvil admin drive replace ${path}`} if it is gone for good`,
       )
     }
   }

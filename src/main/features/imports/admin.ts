@@ -9,6 +9,7 @@ import { isBucketName } from '../../../shared/s3/bucket-name.ts'
 import type { TenantId } from '../../../shared/ids.ts'
 import { destinationListener } from '../../../shared/s3/replication.ts'
 import { AdminError, tellOperator } from '../../../shared/admin-error.ts'
+import { command } from '../../../shared/text/command.ts'
 import { listTenants, tenantId } from '../../admin/tenants.ts'
 import { type ReplicationDestination, withDestination } from '../../directory/bucket-configuration/destinations.ts'
 import { importPurpose, type ImportConfiguration } from '../../directory/bucket-configuration/import.ts'
@@ -243,10 +244,10 @@ async function checkWrittenBack(bucket: Bucket, { events }: ObjectMetadata, sour
   const destination = writeBackDestination(bucket, source)
   if (destination === undefined || (await events.backlog(bucket.id, destinationListener(destination), 1)).events === 0)
     return
-  const command = `anvil admin bucket add-destination ${bucket.name} --to ${source.endpoint} --bucket ${source.bucket}`
+  const again = command`anvil admin bucket add-destination ${bucket.name} --to ${source.endpoint} --bucket ${source.bucket}`
   throw new AdminError(
     `the import of bucket ${bucket.name} has ended, and changes still wait to be sent to the old store. ` +
-      `A new import could bring back deleted objects. To give the way back new keys, run \`${command}\` with them`,
+      `A new import could bring back deleted objects. To give the way back new keys, run ${again} with them`,
   )
 }
 

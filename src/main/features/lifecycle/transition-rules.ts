@@ -7,6 +7,7 @@
 import { MAX_KEPT_VERSIONS } from '../../../shared/limits.ts'
 import { transitionsOf, type LifecycleRule, type Transition } from '../../../shared/s3/lifecycle.ts'
 import { STORAGE_CLASSES } from '../../../shared/s3/storage-classes.ts'
+import { commandLine } from '../../../shared/text/command.ts'
 import { isoSeconds } from '../../s3/dates.ts'
 import { invalidArgument, invalidRequest, malformedXml, notImplemented, S3Error } from '../../s3/errors.ts'
 import { child, childText, type XmlElement } from '../../s3/xml/reader.ts'
@@ -99,7 +100,7 @@ function requireRising(
 export function requireDefinedClasses(rules: readonly LifecycleRule[], defined: readonly string[]): void {
   const missing = rules.flatMap(transitionsOf).find(({ storageClass }) => !defined.includes(storageClass))?.storageClass
   if (missing === undefined) return
-  const message = `The storage class ${missing} is not defined in this region. An operator defines it with: anvil admin class set ${missing}`
+  const message = `The storage class ${missing} is not defined in this region. An operator defines it with: ${commandLine`anvil admin class set ${missing}`}`
   throw defined.length === 0
     ? new S3Error('NotImplemented', 501, message)
     : new S3Error('InvalidStorageClass', 400, message, { elements: [['StorageClassRequested', missing]] })

@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto'
 import { mapInSlices, TimeSlices } from '../../../shared/time-slices.ts'
 import { MAX_ARN_CHARS, MAX_KEY_BYTES, MAX_REPLICATION_RULES, MAX_RULE_ID_CHARS } from '../../../shared/limits.ts'
 import type { ReplicationRule } from '../../../shared/s3/replication.ts'
+import { command } from '../../../shared/text/command.ts'
 import {
   accessDenied,
   invalidArgument,
@@ -137,7 +138,7 @@ function parseRule(rule: XmlElement, { bucket, now }: Call): ReplicationRule {
   const name = arn.startsWith(ARN) ? arn.slice(ARN.length) : ''
   if (bucket.configuration.destinations?.some((one) => one.name === name && one.writeBack !== true) !== true) {
     throw invalidRequest(
-      `Destination bucket must exist. An operator adds it with \`anvil admin bucket add-destination ${bucket.name}\`.`,
+      `Destination bucket must exist. An operator adds it with ${command`anvil admin bucket add-destination ${bucket.name} --to URL`}.`,
     )
   }
 

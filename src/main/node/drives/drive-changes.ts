@@ -7,7 +7,7 @@ import type { DriveId } from '../../../shared/ids.ts'
 import { MAX_DRIVES_PER_NODE } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Native } from '../../../shared/native.ts'
-import { shellWord } from '../../../shared/text/shell-word.ts'
+import { command } from '../../../shared/text/command.ts'
 import { noteOperator } from '../../admin/journal.ts'
 import { replaceDrive } from '../../admin/losses.ts'
 import { markAdded } from '../../cluster/drives/added-mark.ts'
@@ -177,7 +177,7 @@ export class DriveChanges {
     } catch (error) {
       if (!(error instanceof AdminError)) throw error
       throw new AdminError(
-        error.message.replace('use --force', `run \`anvil admin drive replace --force ${shellWord(path)}\``),
+        error.message.replace('use --force', () => `run ${command`anvil admin drive replace --force ${path}`}`),
       )
     }
   }

@@ -4,6 +4,7 @@ import { AdminError } from '../../../../shared/admin-error.ts'
 import { formatAge, formatBytes, formatCount, parseBytes } from '../../../../shared/amounts.ts'
 import { GIB, MAX_DRIVES_PER_NODE } from '../../../../shared/limits.ts'
 import { DRIVE_KINDS, PLAIN_LAYOUT, STANDARD, type DriveKind } from '../../../../shared/s3/storage-classes.ts'
+import { commandLine } from '../../../../shared/text/command.ts'
 import { drivesInUse } from '../../../admin/classes.ts'
 import { reserveBytes } from '../../../cluster/drives/local-drives.ts'
 import { chooseClassPlan } from '../../../placement/class-plan.ts'
@@ -87,9 +88,12 @@ async function plan(options: PlanOptions): Promise<void> {
   )
   for (const line of ['', ...assumptionLines(options, assumptions)]) printLine(line)
   if (suggested === null) return
-  const kind = storageClass === null ? ` --kind ${options.kind}` : ''
+  const adopt =
+    storageClass === null
+      ? commandLine`anvil admin class set STANDARD_IA --code ${suggested} --kind ${options.kind!}`
+      : commandLine`anvil admin class set ${storageClass} --code ${suggested}`
   printLine('')
-  printLine(`To adopt ${suggested}: anvil admin class set ${storageClass ?? 'STANDARD_IA'} --code ${suggested}${kind}`)
+  printLine(`To adopt ${suggested}: ${adopt}`)
 }
 
 type Column = 'code' | 'usable' | 'mayFail' | 'rebuildTraffic' | 'rebuildTime' | 'yearlyRisk'

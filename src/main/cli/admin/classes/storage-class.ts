@@ -9,6 +9,7 @@ import {
   type ClassLayout,
   type DriveKind,
 } from '../../../../shared/s3/storage-classes.ts'
+import { command } from '../../../../shared/text/command.ts'
 import {
   changedLayout,
   defineClass,
@@ -119,7 +120,7 @@ const previewText = async (region: ClassRegion, name: string, layout: ClassLayou
 
 async function oldDataLines(region: ClassRegion, name: string): Promise<string[]> {
   const { oldBytes, movingBytes } = (await listClasses(region)).find((one) => one.name === name)!
-  const stay = `about ${formatBytes(oldBytes)} of objects stay as they are, unless the default code would protect them better. \`anvil admin class set ${name} --rewrite\` moves them`
+  const stay = `about ${formatBytes(oldBytes)} of objects stay as they are, unless the default code would protect them better. ${command`anvil admin class set ${name} --rewrite`} moves them`
   const move = `about ${formatBytes(movingBytes)} of objects move in the background: \`anvil admin class list\` shows the rest`
   return [...(oldBytes > 0 ? [stay] : []), ...(movingBytes > 0 ? [move] : [])]
 }

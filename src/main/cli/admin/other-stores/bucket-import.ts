@@ -1,6 +1,7 @@
 /** The commands with which a bucket imports the objects of another S3 store (docs/install/migrate.md). */
 import type { Command } from 'commander'
 import { AdminError } from '../../../../shared/admin-error.ts'
+import { command } from '../../../../shared/text/command.ts'
 import { askOtherStore, beginImport, cancelImport, setImportRate } from '../../../features/imports/admin.ts'
 import { requireWriteAccess } from '../../../features/replication/admin.ts'
 import { accessTo, addStoreOptions, changeAndWake, type StoreOptions } from './other-store.ts'
@@ -97,6 +98,6 @@ async function stop(name: string): Promise<void> {
     writesBackTo === undefined
       ? `bucket ${name} has forgotten the other store`
       : `bucket ${name} takes nothing more from the other store, but sends its changes there until you run ` +
-          `\`anvil admin bucket remove-destination ${name} --name ${writesBackTo}\``,
+          command`anvil admin bucket remove-destination ${name} --name ${writesBackTo}`,
   )
 }

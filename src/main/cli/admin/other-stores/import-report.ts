@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { formatAge, formatBytes, formatCount } from '../../../../shared/amounts.ts'
 import { AdminError } from '../../../../shared/admin-error.ts'
+import { command } from '../../../../shared/text/command.ts'
 import { requireBucket } from '../../../admin/buckets.ts'
 import { CANCELLED, importReport, isComplete, type ListedImport, listImports } from '../../../features/imports/admin.ts'
 import type { ImportProgress } from '../../../metadata/contract.ts'
@@ -76,7 +77,9 @@ export async function untilEnded(name: string): Promise<void> {
   )
   printLine(`bucket ${name}: ${text}`)
   if (!isComplete(ended))
-    throw new AdminError(`keep the old store: \`anvil admin bucket import-report ${name}\` names what is not here`)
+    throw new AdminError(
+      `keep the old store: ${command`anvil admin bucket import-report ${name}`} names what is not here`,
+    )
 }
 
 /**
