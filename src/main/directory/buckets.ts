@@ -164,8 +164,12 @@ export async function insertBucket(
 
 /** A name that is taken needs no room. So a program that creates its bucket at each start also works at the limit. */
 async function requireRoom(client: ClientBase, tenantId: TenantId, name: string, maxBuckets: number): Promise<void> {
+  // The tenant's buckets are read only if the ids of all buckets lie so far apart that it could have that many.
   const { rowCount } = await client.query(
-    'SELECT FROM buckets WHERE tenant_id = $1 AND NOT EXISTS (SELECT FROM buckets WHERE name = $2) OFFSET $3 LIMIT 1',
+    `SELECT FROM buckets
+     WHERE tenant_id = $1 AND NOT EXISTS (SELECT FROM buckets WHERE name = $2)
+       AND (SELECT max(id) - min(id) FROM buckets) >= $3::int8
+     OFFSET $3 LIMIT 1`,
     [tenantId, name, maxBuckets - 1],
   )
   if (!rowCount) return

@@ -82,6 +82,7 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - `database_verdict`, `standby_views`, `timeline_witnesses`: they are about the failovers of one server.
  * - `*mirror_roster`, `*mirror_receivers`: they describe the metadata mirror of one server.
  * - `invitations`: they expire soon.
+ * - `upload_counts`: triggers count the uploads while they are loaded.
  * - `pending_imports`: it is a view.
  */
 export const LEFT_OUT: Record<Side, readonly string[]> = {
@@ -106,6 +107,7 @@ export const LEFT_OUT: Record<Side, readonly string[]> = {
     'mirror_roster',
     'mirror_receivers',
     'invitations',
+    'upload_counts',
   ],
   global: [
     'anvil_migrations',

@@ -26,7 +26,8 @@ refused := ARRAY(
     FROM unnest(stage) WHERE details ? 'maxOpen'
   ),
   counted AS MATERIALIZED (
-    SELECT bucket_id, (SELECT count(*) FROM uploads AS u WHERE u.bucket_id = b.bucket_id) AS running
+    SELECT bucket_id,
+      (SELECT coalesce(sum(c.uploads), 0) FROM upload_counts AS c WHERE c.bucket_id = b.bucket_id) AS running
     FROM (SELECT DISTINCT bucket_id FROM limited) AS b
   )
   SELECT ROW(ord, {{OUTCOME.TOO_MANY_UPLOADS}}, NULL)::pg_temp.outcome
