@@ -212,14 +212,16 @@ test('the server does not end sessions that are idle or have had an error', asyn
 })
 
 test('a publication FOR ALL TABLES leaves every table changeable', async (t) => {
-  await sql('CREATE PUBLICATION everything FOR ALL TABLES')
+  for (const database of ['global', 'regional']) await sql('CREATE PUBLICATION everything FOR ALL TABLES', database)
   assert.doesNotMatch(await start(t), /publication/)
   for (const database of ['global', 'regional']) {
     const { rows } = await sql(
-      `SELECT relname FROM pg_class WHERE relkind = 'r' AND relnamespace = '"My Store"'::regnamespace
-       AND pg_get_replica_identity_index(oid) IS NULL AND relreplident <> 'f'`,
+      `SELECT format('%I.%I', schemaname, tablename) AS name FROM pg_publication_tables`,
       database,
     )
-    assert.deepEqual(rows, [])
+    assert.ok(rows.length > 20, database)
+    // Postgres checks the replica identity before it looks for rows.
+    const deletions = rows.map(({ name }) => `DELETE FROM ${name} WHERE false`)
+    await sql(`SET search_path = "My Store"; ${deletions.join(';')}`, database)
   }
 })
