@@ -84,7 +84,7 @@ export function featureTasks(context: FeatureContext, stores: FeatureStores, set
   return {
     tasks: {
       scheduled: [
-        underLease(context, lifecycle(ruled)),
+        underLease(context, lifecycle({ ...ruled, store })),
         underLease(
           context,
           transitions({ ...ruled, store, pace, usualCode: context.usualCode }),

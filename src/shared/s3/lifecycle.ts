@@ -97,7 +97,7 @@ export const transitionFilter = (filter: LifecycleFilter): LifecycleFilter =>
   (filter.sizeAbove ?? filter.sizeBelow) === undefined ? { ...filter, sizeAbove: LEAST_MOVED_BYTES - 1 } : filter
 
 /**
- * The storage classes to which these rules want a version moved by now.
+ * The storage classes to which these rules want a version moved by now, each with the time from which it is due.
  * @param age null for the current version
  */
 export function dueClasses(
@@ -106,17 +106,19 @@ export function dueClasses(
   age: NoncurrentAge | null,
   nowMs: number,
   dayMs: number,
-): Set<string> {
+): Map<string, number> {
   const sinceMs = age === null ? object.modifiedMs : (age.noncurrentSinceMs ?? Infinity)
   const isDue = ({ days, dateMs = Infinity, keep = 0 }: Transition): boolean =>
     days === undefined
       ? dateMs <= nowMs
       : sinceMs <= daysAgoMs(days, nowMs, dayMs) && (age?.newerNoncurrent ?? 0) >= keep
-  return new Set(
-    rules
-      .filter(({ filter }) => matchesFilter(transitionFilter(filter), object))
-      .flatMap((rule) => (age === null ? rule.transitions : rule.noncurrentTransitions) ?? [])
-      .filter(isDue)
-      .map(({ storageClass }) => storageClass),
-  )
+  const transitions = rules
+    .filter(({ filter }) => matchesFilter(transitionFilter(filter), object))
+    .flatMap((rule) => (age === null ? rule.transitions : rule.noncurrentTransitions) ?? [])
+  const due = new Map<string, number>()
+  for (const { days, dateMs, storageClass } of transitions.filter(isDue)) {
+    const atMs = days === undefined ? dateMs! : (Math.ceil(sinceMs / dayMs) + days) * dayMs
+    due.set(storageClass, Math.min(atMs, due.get(storageClass) ?? Infinity))
+  }
+  return due
 }

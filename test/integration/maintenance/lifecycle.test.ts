@@ -70,6 +70,7 @@ const bucketWith = (id: BucketId, rules: LifecycleRule[]): Bucket => ({
 const taskFor = (bucket: Bucket, pageRows = 5): BackgroundTask =>
   lifecycle({
     metadata: t.metadata,
+    store: { knownClasses: () => [] },
     directory: directoryOf(() => [bucket]),
     logger: { warn: (_, message) => assert.fail(message) },
     region: 'local',

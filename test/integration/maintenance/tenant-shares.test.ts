@@ -73,7 +73,12 @@ test('lifecycle rules: many buckets give a tenant no more turns, and rules that 
     },
   })
   const counters = await untilIdle(
-    lifecycle({ ...common, metadata, directory: directoryOf(() => [...many, broken, modest]) }),
+    lifecycle({
+      ...common,
+      metadata,
+      store: { knownClasses: () => [] },
+      directory: directoryOf(() => [...many, broken, modest]),
+    }),
   )
   assert.deepEqual(counters, { failed: 1, objects: many.length + 1 })
   assert.ok(order.indexOf(modest.id) < 3, order.join())

@@ -4,7 +4,7 @@
  */
 import { TimeSlices } from '../../../shared/time-slices.ts'
 import { AnvilError } from '../../../shared/errors.ts'
-import { daysAgoMs, matchesFilter, type LifecycleRule } from '../../../shared/s3/lifecycle.ts'
+import { daysAgoMs, type LifecycleRule } from '../../../shared/s3/lifecycle.ts'
 import type { Bucket } from '../../directory/contract.ts'
 import type {
   ExpiringObject,
@@ -14,8 +14,10 @@ import type {
   OldRows,
   Page,
 } from '../../metadata/contract.ts'
+import type { ObjectStore } from '../../objects/contract.ts'
 import { count, type BackgroundTask, type Progress } from '../../tasks/background.ts'
 import { type ReplicationMetadata, withoutUnreplicated } from '../replication/unreplicated.ts'
+import { dueTransition, expires } from './conflicts.ts'
 import { bucketPasses, type PageWork, type PassOptions } from './passes.ts'
 
 /**
@@ -35,14 +37,16 @@ export interface LifecycleOptions extends PassOptions {
     lifecycle: 'passes' | 'notePass' | 'objects' | 'versions' | 'uploads'
     objects: 'expire'
     uploads: 'abort'
+    buckets: 'versions'
   }> &
     ReplicationMetadata
+  store: Pick<ObjectStore, 'knownClasses'>
   /** The rows per database query. @default PAGE_ROWS */
   pageRows?: number
 }
 
 export function lifecycle(options: LifecycleOptions): BackgroundTask {
-  const { metadata, dayMs, pageRows = PAGE_ROWS } = options
+  const { metadata, store, dayMs, pageRows = PAGE_ROWS } = options
   return { ...bucketPasses(options, { name: 'lifecycle rules', kind: 'expiry', page }), rest: REST }
 
   /**
@@ -61,7 +65,9 @@ export function lifecycle(options: LifecycleOptions): BackgroundTask {
     switch (place.table) {
       case 'objects': {
         const found = await metadata.lifecycle.objects(id, expiringObjects(rules, nowMs, ago), place.key, pageRows)
-        await expire(bucket, found.rows, 'objects', progress, signal)
+        const due = await withoutMoving(bucket, rules, nowMs, found.rows)
+        if (due.length < found.rows.length) count(progress, 'moves first', found.rows.length - due.length)
+        await expire(bucket, due, 'objects', progress, signal)
         return after(found, 'objects', { table: 'versions', key: '' })
       }
       case 'versions': {
@@ -87,6 +93,31 @@ export function lifecycle(options: LifecycleOptions): BackgroundTask {
         return found.length === DELETED_TOGETHER ? place : null
       }
     }
+  }
+
+  /** Leaves out the objects whose transition comes before their delete marker. A later pass finds them again. */
+  async function withoutMoving(
+    { id }: Bucket,
+    rules: readonly LifecycleRule[],
+    nowMs: number,
+    rows: readonly ExpiringObject[],
+  ): Promise<readonly ExpiringObject[]> {
+    if (rows.length === 0 || rules.every(({ transitions }) => transitions === undefined)) return rows
+    const { versioning } = await metadata.buckets.versions(id)
+    if (versioning === null) return rows
+    const ruled = { rules, versioning, classes: store.knownClasses(), nowMs, dayMs }
+    const staying: ExpiringObject[] = []
+    const slices = new TimeSlices()
+    for (let at = 0; at < rows.length; at += DELETED_TOGETHER) {
+      const some = rows.slice(at, at + DELETED_TOGETHER)
+      const objects = await Promise.all(some.map(({ key }) => metadata.objects.head(id, key)))
+      for (const [i, object] of objects.entries()) {
+        await slices.pause()
+        const target = object === null ? null : dueTransition(ruled, object, null)
+        if (target === null || target === object?.storageClass) staying.push(some[i]!)
+      }
+    }
+    return staying
   }
 
   async function expire(
@@ -129,24 +160,3 @@ const expiringVersions = (rules: readonly LifecycleRule[], nowMs: number, ago: (
       ? [{ filter, beforeMs: days === undefined ? nowMs : ago(days), deleteMarkers: true as const }]
       : []),
   ])
-
-/**
- * Whether a version has expired under a lifecycle rule. This applies to noncurrent versions, and to a delete marker
- * that is the only version of its key.
- */
-function expires(
-  { filter, noncurrent, expiration }: LifecycleRule,
-  version: ExpiringVersion,
-  ago: (days: number) => number,
-): boolean {
-  const { noncurrentSinceMs, newerNoncurrent, isOnlyVersion, modifiedMs } = version
-  if (!matchesFilter(filter, version)) return false
-  if (noncurrentSinceMs !== null)
-    return (
-      noncurrent !== undefined && noncurrentSinceMs <= ago(noncurrent.days) && newerNoncurrent >= (noncurrent.keep ?? 0)
-    )
-  return (
-    isOnlyVersion &&
-    (expiration?.deleteMarkers === true || (expiration?.days !== undefined && modifiedMs <= ago(expiration.days)))
-  )
-}

@@ -3,14 +3,8 @@
  * own, because moving takes much longer than deleting, which must not wait for it.
  */
 import { forEachOf } from '../../../shared/concurrency/for-each.ts'
-import {
-  daysAgoMs,
-  dueClasses,
-  transitionFilter,
-  type LifecycleRule,
-  type NoncurrentAge,
-} from '../../../shared/s3/lifecycle.ts'
-import { STORAGE_CLASSES, type StorageClass } from '../../../shared/s3/storage-classes.ts'
+import { daysAgoMs, transitionFilter, type LifecycleRule } from '../../../shared/s3/lifecycle.ts'
+import type { StorageClass } from '../../../shared/s3/storage-classes.ts'
 import type {
   DatabaseIdentity,
   ExpiringObject,
@@ -22,6 +16,7 @@ import type {
 import type { ObjectStore, TransitionRequest } from '../../objects/contract.ts'
 import { count, type BackgroundTask } from '../../tasks/background.ts'
 import { withoutUnreplicated, type ReplicationMetadata } from '../replication/unreplicated.ts'
+import { dueTransition, type RuledBucket } from './conflicts.ts'
 import { bucketPasses, type PageWork, type PassOptions } from './passes.ts'
 
 const PAGE_ROWS = 1000
@@ -31,7 +26,7 @@ const REST = 4
 
 export interface TransitionOptions extends PassOptions, Pick<TransitionRequest, 'pace' | 'usualCode'> {
   metadata: PassOptions['metadata'] &
-    MetadataPart<{ lifecycle: 'objects' | 'versions'; database: 'identity' }> &
+    MetadataPart<{ lifecycle: 'objects' | 'versions'; database: 'identity'; buckets: 'versions' }> &
     ReplicationMetadata
   store: Pick<ObjectStore, 'of' | 'knownClasses'>
   /** The rows per database query. @default PAGE_ROWS */
@@ -66,7 +61,7 @@ export function transitions(options: TransitionOptions): BackgroundTask {
 const rulesOf = ({ bucket }: PageWork): LifecycleRule[] =>
   (bucket.configuration.lifecycle ?? []).filter(({ enabled }) => enabled)
 
-/** Lets the database select the rows of one page that may be due. `targetOf` decides. */
+/** Lets the database select the rows of one page that may be due. `dueTransition` decides. */
 async function duePage(
   { metadata, store, dayMs, pageRows = PAGE_ROWS }: TransitionOptions,
   work: PageWork,
@@ -95,15 +90,17 @@ async function duePage(
 /** Returns false if some rows must wait for the drives of their class. Rows that fail are left to the next pass. */
 async function moveAll(options: TransitionOptions, work: PageWork, due: readonly ExpiringObject[]): Promise<boolean> {
   if (due.length === 0) return true
-  const { metadata, logger } = options
-  const { bucket, progress, signal } = work
+  const { metadata, store, logger, dayMs } = options
+  const { bucket, nowMs, progress, signal } = work
+  const { versioning } = await metadata.buckets.versions(bucket.id)
+  const ruled = { rules: rulesOf(work), versioning, classes: store.knownClasses(), nowMs, dayMs }
   const under = await metadata.database.identity()
   const rows = await withoutUnreplicated(metadata, bucket, due)
   if (rows.length < due.length) count(progress, 'not replicated', due.length - rows.length)
   let isDone = true
   const moveOne = async (row: ExpiringObject): Promise<void> => {
     try {
-      if (!(await move(options, work, row, under))) isDone = false
+      if (!(await move(options, work, ruled, row, under))) isDone = false
     } catch (error) {
       count(progress, 'failed')
       logger.warn(
@@ -118,31 +115,28 @@ async function moveAll(options: TransitionOptions, work: PageWork, due: readonly
 
 /** Returns false if the row must wait. */
 async function move(
-  { metadata, store, pace, usualCode, dayMs }: TransitionOptions,
-  work: PageWork,
+  { metadata, store, pace, usualCode }: TransitionOptions,
+  { bucket, progress, signal }: PageWork,
+  ruled: RuledBucket,
   row: ExpiringObject | ExpiringVersion,
   under: DatabaseIdentity,
 ): Promise<boolean> {
-  const { bucket, nowMs, progress, signal } = work
   const { key, versionId, revision } = row
   const record = await (versionId === undefined
     ? metadata.objects.head(bucket.id, key)
     : metadata.versions.head(bucket.id, key, versionId))
   if (record === null || 'deleteMarker' in record) return true
-  const age: NoncurrentAge | null = 'noncurrentSinceMs' in row ? row : null
-  const due = dueClasses(rulesOf(work), record, age, nowMs, dayMs)
-  // The classes come in the order of STORAGE_CLASSES, and the last one wins.
-  const target = store.knownClasses().findLast(({ name }) => due.has(name))
-  if (target === undefined || STORAGE_CLASSES.indexOf(target.name) < STORAGE_CLASSES.indexOf(record.storageClass))
-    return true
+  const version = 'noncurrentSinceMs' in row ? row : null
+  const storageClass = dueTransition(ruled, record, version)
+  if (storageClass === null) return true
   const name = { key, revision, ...(versionId !== undefined && { versionId }) }
-  const request = { bucket, row: name, record, storageClass: target.name, under, pace, usualCode, signal }
+  const request = { bucket, row: name, record, storageClass, under, pace, usualCode, signal }
   const outcome = await store.of(bucket).transitionObject(request)
   if (outcome === 'waits') {
-    progress.now = `${bucket.name} waits for drives that can take ${target.name}`
+    progress.now = `${bucket.name} waits for drives that can take ${storageClass}`
     return false
   }
-  count(progress, outcome === 'changed' ? outcome : age === null ? 'objects' : 'versions')
+  count(progress, outcome === 'changed' ? outcome : version === null ? 'objects' : 'versions')
   if (outcome === 'moved') count(progress, 'bytes', record.size)
   return true
 }
