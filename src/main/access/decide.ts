@@ -66,6 +66,7 @@ const askedBy = (principal: Principal, request: AccessRequest): AccessRequest =>
   principal,
   action: request.action,
   resource: request.resource,
+  withholdsAnyCase: request.withholdsAnyCase,
   values: (key) => request.values(key),
 })
 

@@ -19,6 +19,8 @@ export interface AccessRequest {
   action: string
   /** `arn:aws:s3:::bucket` or `arn:aws:s3:::bucket/key`. */
   resource: string
+  /** If true, the `Resource` of a Deny and the `NotResource` of an Allow ignore case. */
+  withholdsAnyCase?: boolean
   values: Values
 }
 
@@ -53,7 +55,7 @@ interface Statement {
   effect: 'Allow' | 'Deny'
   principals: ((principal: Principal | null) => 'principal' | 'account' | null) | null
   actions: Matcher
-  resources: Matcher
+  resources: (request: AccessRequest) => boolean
   conditions: Condition[]
 }
 
@@ -107,7 +109,7 @@ function matchOf(
 ): 'principal' | 'account' | null {
   if (!actions(request.action, request)) return null
   const match = principals === null ? 'principal' : principals(request.principal)
-  if (match === null || !resources(request.resource, request)) return null
+  if (match === null || !resources(request)) return null
   for (const holds of conditions) if (!holds(request)) return null
   return match
 }
@@ -176,7 +178,7 @@ function statementOf(fields: Fields, kind: PolicyKind, variables: boolean): Stat
     resources:
       resource === null
         ? () => true
-        : resourcesOf(textsOf(resource.value, 'Resource'), resource.not, {
+        : resourcesOf(textsOf(resource.value, 'Resource'), resource.not, effect, {
             variables,
             noValueMatches: resource.not && effect === 'Allow',
           }),
@@ -223,13 +225,22 @@ const MOST_KNOWN_ACTIONS = 256
 
 const noValues: Values = () => undefined
 
-function resourcesOf(names: readonly string[], not: boolean, options: PatternOptions): Matcher {
+function resourcesOf(
+  names: readonly string[],
+  not: boolean,
+  effect: Statement['effect'],
+  options: PatternOptions,
+): Statement['resources'] {
   for (const name of names)
     if (name !== '*' && !/^arn:([^:]*:){4}./.test(name)) throw new PolicyError(`Policy has invalid resource: ${name}`)
   const matchers = names.map((name) => checked(() => pattern(name, options)))
-  return (resource, context) => {
-    for (const matches of matchers) if (matches(resource, context)) return !not
-    return not
+  const withholdsNamed = effect === 'Deny' ? !not : not
+  return (request) => {
+    for (const matches of matchers) if (matches(request.resource, request)) return !not
+    if (!withholdsNamed || request.withholdsAnyCase !== true) return not
+    // Such requests are rare, so their patterns are not kept.
+    const resource = request.resource.toLowerCase()
+    return names.some((name) => pattern(name, { ...options, ignoreCase: true })(resource, request)) !== not
   }
 }
 

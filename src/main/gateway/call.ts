@@ -30,6 +30,7 @@ import {
   S3Error,
   toS3Error,
 } from '../s3/errors.ts'
+import type { Hub } from './features.ts'
 import type { Answer } from './http/answer.ts'
 import { ClientGone, headWith, type RequestHead } from './http/exchange.ts'
 import type { RequestHeaders } from './http/headers.ts'
@@ -51,6 +52,7 @@ export interface CallComponents {
   keys: SigningKeys
   admission: Admission
   quotas: Quotas
+  hub: Hub
   logger: Logger
   errorLog: ErrorLog
   tracer: Tracer | null
@@ -236,7 +238,9 @@ export class OperationCall implements Call, CheckedRequest {
   }
 
   #demandDetails({ does }: Plan): MaybePromise<void> {
-    return this.permissions.demand((this.#intent = withDetails(this.intent, does)))
+    const allowed = this.permissions.demand((this.#intent = withDetails(this.intent, does)))
+    const check = does.createsObject === true ? this.#components.hub.writeCheck(this.key) : null
+    return check === null ? allowed : Promise.resolve(allowed).then(() => check(this))
   }
 
   async #carryOutAfter(allowed: MaybePromise<void>, plan: Plan): Promise<Answer> {

@@ -10,7 +10,7 @@ import type { Authentication } from './auth/authenticate.ts'
 import type { Answer } from './http/answer.ts'
 import type { RequestHead } from './http/exchange.ts'
 import type { RequestHeaders } from './http/headers.ts'
-import type { AnyOperation } from './operations/operation.ts'
+import type { AnyOperation, Call } from './operations/operation.ts'
 import type { Query } from './request/query.ts'
 
 export interface GatewayFeatures {
@@ -54,6 +54,8 @@ export interface Hub {
   /** @throws S3Error, AnvilError, which the gateway passes to `errorAnswer` */
   answer(request: HubRequest): Promise<Answer>
   errorAnswer(error: S3Error): Answer
+  /** Returns a further check for an S3 write of this key, or null for most keys. The check throws S3Error. */
+  writeCheck(key: string): ((call: Call) => Promise<void>) | null
 }
 
 /** A request to the hub. The gateway has checked its token and the caller's limits. */

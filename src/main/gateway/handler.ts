@@ -15,7 +15,7 @@ import { type CallComponents, OperationCall } from './call.ts'
 import type { ClientRequest } from './client-request.ts'
 import { corsHeaders } from './cors.ts'
 import { errorAnswer } from './error-answer.ts'
-import type { Hub, MinioAdmin, Websites } from './features.ts'
+import type { MinioAdmin, Websites } from './features.ts'
 import type { InnerRead } from './front.ts'
 import { type Answer, objectBytesOf } from './http/answer.ts'
 import { ClientGone, headWith, type RequestHead } from './http/exchange.ts'
@@ -38,7 +38,6 @@ import { timedAnswer } from './trace-line.ts'
 export interface HandlerComponents extends CallComponents {
   router: Router
   websites: Websites
-  hub: Hub
   minioAdmin: MinioAdmin
   s3Domain: string | null
   websiteDomain: string | null

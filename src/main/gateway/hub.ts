@@ -8,7 +8,6 @@ import { signInWithToken } from './auth/bearer.ts'
 import { RequestSignatures } from './auth/request-signatures.ts'
 import { type CallComponents, OperationCall } from './call.ts'
 import type { ClientRequest } from './client-request.ts'
-import type { Hub } from './features.ts'
 import { innerHead } from './front.ts'
 import type { Answer } from './http/answer.ts'
 import { ClientGone, type RequestHead } from './http/exchange.ts'
@@ -20,7 +19,7 @@ import { Query } from './request/query.ts'
 export const HUB_PATH = '/-/hf/'
 export const HUB_OPERATION = 'Hub'
 
-export async function answerHub(components: CallComponents & { hub: Hub }, request: ClientRequest): Promise<Answer> {
+export async function answerHub(components: CallComponents, request: ClientRequest): Promise<Answer> {
   const { head, body } = request.served
   const { method, headers } = head
   const { admission, hub } = components

@@ -9,7 +9,7 @@ import { EXIT_NOT_FOUND, FileCommandError } from '../files/outcome.ts'
 import { shown } from '../files/place.ts'
 import { inSession } from '../files/session.ts'
 import type { ModelOptions } from './commands.ts'
-import { repoNamed, reposIn } from './stored-repo.ts'
+import { reposIn, repoToRemove, StoredRepo } from './stored-repo.ts'
 
 export function list(place: string, options: ModelOptions): Promise<void> {
   return inSession(options, async ({ client }) => {
@@ -34,7 +34,7 @@ export function list(place: string, options: ModelOptions): Promise<void> {
 /** Removes the refs first, then the manifests, then the files. So the hub never serves a commit that lacks files. */
 export function remove(name: string, place: string, { repoType, revision, ...options }: ModelOptions): Promise<void> {
   return inSession(options, async ({ client }) => {
-    const repo = await repoNamed(client, place, repoType, name)
+    const repo = await repoToRemove(new StoredRepo(client, place, repoType, name))
     const [known, all] = await Promise.all([repo.refs(), repo.commits()])
     if (revision === undefined ? all.length + known.size === 0 : !known.has(revision) && !all.includes(revision)) {
       const what = `${revision === undefined ? '' : `revision ${revision} of the `}${repoType} ${name}`

@@ -13,7 +13,7 @@ import { inSession, withBar } from '../files/session.ts'
 import type { ModelOptions } from './commands.ts'
 import { hubSource } from './hub-source.ts'
 import { folderSource } from './source.ts'
-import { isConflict, repoNamed, reposIn, type StoredRepo, unchanged, unlessRefused } from './stored-repo.ts'
+import { isConflict, reposIn, repoToStore, StoredRepo, unchanged, unlessRefused } from './stored-repo.ts'
 import { type FileUpload, HASH_HEADER, hasContent, uploadVerified } from './verified-upload.ts'
 
 /** The attempts for one file: a copy, a download, a retry after a conflict, and a final check. */
@@ -30,7 +30,7 @@ export function store(name: string, bucket: string, folder: string | null, optio
   return inSession(options, async ({ client, signal, fail }) => {
     if (!isPath(revision) || (folder !== null && isSha1(revision)))
       throw new FileCommandError('--revision is not a valid name', EXIT_WRONG_USE)
-    const repo = await repoNamed(client, bucket, options.repoType, name)
+    const repo = await repoToStore(new StoredRepo(client, bucket, options.repoType, name))
     const [commits, filters, run] = [await repo.commits(), filtersOf(options), { signal, quiet }]
     const source = await (folder === null ? hubSource(repo, revision, filters) : folderSource(folder, filters, run))
     const { commit, files, sourceFiles, info } = source

@@ -52,26 +52,37 @@ export async function* reposIn(client: S3Client, bucket: string): AsyncGenerator
   }
 }
 
-/** Returns the stored repository whose name differs from `name` at most in case. Otherwise it returns a new one. */
-export async function repoNamed(
-  client: S3Client,
-  place: string,
-  kind: Repo['kind'],
-  name: string,
-): Promise<StoredRepo> {
-  const asGiven = new StoredRepo(client, place, kind, name)
+/** Returns the repository with this name. If it has no folder, that may be one whose name differs only in case. */
+export async function repoToRemove(asGiven: StoredRepo): Promise<StoredRepo> {
+  const spelled = await foldersSpelledLike(asGiven)
+  if (spelled.some(({ name }) => name === asGiven.name)) return asGiven
+  return (await firstWithRefs(spelled)) ?? spelled[0] ?? asGiven
+}
+
+/** Returns the repository that the hub serves for this name, or a new one. A folder without refs may be a stranger's. */
+export async function repoToStore(asGiven: StoredRepo): Promise<StoredRepo> {
+  const others = (await foldersSpelledLike(asGiven)).filter(({ name }) => name !== asGiven.name)
+  return others.length === 0 ? asGiven : ((await firstWithRefs([asGiven, ...others])) ?? asGiven)
+}
+
+async function firstWithRefs(repos: StoredRepo[]): Promise<StoredRepo | null> {
+  for (const repo of repos) if (await repo.find('HEAD', refsKey(repo)).catch(unlessRefused)) return repo
+  return null
+}
+
+async function foldersSpelledLike(repo: StoredRepo): Promise<StoredRepo[]> {
+  const { client, bucket, kind } = repo
   const folders = new Map<string, string[]>()
   const list: ListPage = async (prefix, after, limit) => {
     if (!folders.has(prefix)) {
       folders.set(prefix, [])
-      for await (const page of objectPages(client, asGiven.bucket, prefix, '/'))
-        folders.get(prefix)!.push(...page.prefixes)
+      for await (const page of objectPages(client, bucket, prefix, '/')) folders.get(prefix)!.push(...page.prefixes)
     }
     const later = folders.get(prefix)!.filter((key) => key > after)
     return later.slice(0, limit)
   }
-  const names = ((await spellingsOf(asGiven, list).catch(unlessRefused)) ?? []).map((repo) => repo.name)
-  return names.length === 0 || names.includes(name) ? asGiven : new StoredRepo(client, place, kind, names[0]!)
+  const spellings = await spellingsOf(repo, list).catch(unlessRefused)
+  return (spellings?.found ?? []).map(({ name }) => new StoredRepo(client, bucket, kind, name))
 }
 
 export class StoredRepo implements Repo {

@@ -6,8 +6,9 @@ import { type Answer, jsonAnswer } from '../../gateway/http/answer.ts'
 import { invalidRequest, S3Error, toS3Error } from '../../s3/errors.ts'
 import { decodePath } from '../../s3/percent.ts'
 import { Manifests, readRefs } from './documents.ts'
-import { fileKey, hashOf, isRepoName, isSha1, lfsPointer, manifestKey, refsKey } from './layout.ts'
+import { fileKey, hashOf, isRepoName, isSha1, lfsPointer, manifestKey, refsKey, repoOfDocument } from './layout.ts'
 import type { Manifest, Refs, Repo, StoredFile } from './layout.ts'
+import { checkNewName } from './new-names.ts'
 import { spellingsOf } from './spellings.ts'
 
 const REPO = '(?<name>(?:[^/]+/)?[^/]+)'
@@ -37,7 +38,14 @@ interface Asked {
 
 export function createHub(): Hub {
   const manifests = new Manifests()
-  return { answer: (request) => answer(request, manifests), errorAnswer }
+  return {
+    answer: (request) => answer(request, manifests),
+    errorAnswer,
+    writeCheck(key) {
+      const repo = repoOfDocument(key)
+      return repo === null ? null : (call) => checkNewName(call, repo)
+    },
+  }
 }
 
 async function answer(request: HubRequest, manifests: Manifests): Promise<Answer> {
@@ -57,7 +65,7 @@ async function answer(request: HubRequest, manifests: Manifests): Promise<Answer
     })
   const exact = await answerFor(repo)
   if (exact !== null) return exact
-  for (const other of await spellingsOf(repo, request.list)) {
+  for (const other of (await spellingsOf(repo, request.list)).found) {
     const answered = other.name === repo.name ? null : await answerFor(other)
     if (answered !== null) return answered
   }

@@ -61,6 +61,16 @@ export const refsKey = (repo: Repo): string => `${repoPrefix(repo)}refs.json`
 export const manifestKey = (repo: Repo, commit: string): string => `${repoPrefix(repo)}${commit}.jsonl`
 export const fileKey = (repo: Repo, commit: string, path: string): string => `${repoPrefix(repo)}${commit}/${path}`
 
+const DOCUMENT = /^(?<kind>model|dataset)s\/(?:-\/|(?<org>[^/]+\/))(?<own>[^/]+)\/(?:refs\.json|[0-9a-f]{40}\.jsonl)$/
+
+/** Returns the repository whose refs or manifest has this key, or null. Only these objects make the hub serve a name. */
+export function repoOfDocument(key: string): Repo | null {
+  const found = DOCUMENT.exec(key)?.groups
+  if (found === undefined) return null
+  const name = `${found['org'] ?? ''}${found['own']}`
+  return isRepoName(name) ? { kind: found['kind'] as Repo['kind'], name } : null
+}
+
 /** The hub's rule for names. No organisation may be named `api` or `datasets`, because the URLs use these words. */
 export const isRepoName = (name: string): boolean =>
   /^(\w([\w.-]{0,94}\w)?\/)?\w([\w.-]{0,94}\w)?$/.test(name) && !/--|\.\.|^(api|datasets)\//.test(name)

@@ -6,7 +6,7 @@ import { spellingsOf } from './spellings.ts'
 async function search(stored: string[], name: string) {
   const keys = ['models/-/', ...new Set(stored.map((one) => `models/-/${one}/`))].toSorted()
   let listed = 0
-  const found = await spellingsOf({ kind: 'model', name }, (prefix, after, limit) => {
+  const { found } = await spellingsOf({ kind: 'model', name }, (prefix, after, limit) => {
     const page = (prefix === 'models/' ? keys.slice(0, 1) : keys.slice(1)).filter((key) => key > after).slice(0, limit)
     listed += page.length
     return Promise.resolve(page)

@@ -10,8 +10,14 @@ const MAX_PAGES = 32
 /** A name has few spellings, unless somebody has made more to slow down the hub. */
 const MAX_SPELLINGS = 16
 
-/** Returns the stored repositories whose names differ from that of `repo` at most in case. */
-export async function spellingsOf({ kind, name }: Repo, list: ListPage): Promise<Repo[]> {
+export interface Spellings {
+  found: Repo[]
+  /** False if the search has reached a limit. There may then be more. */
+  isComplete: boolean
+}
+
+/** Finds the folders of the repositories whose names differ from that of `repo` at most in case. */
+export async function spellingsOf({ kind, name }: Repo, list: ListPage): Promise<Spellings> {
   let pages = 0
   const limited: ListPage = (...page) => (++pages > MAX_PAGES ? Promise.resolve([]) : list(...page))
   const [own, org = NO_ORG] = name.split('/').toReversed()
@@ -19,7 +25,8 @@ export async function spellingsOf({ kind, name }: Repo, list: ListPage): Promise
   for (const orgName of await spelled(limited, `${kind}s/`, org))
     for (const ownName of await spelled(limited, `${kind}s/${orgName}/`, own!))
       found.push({ kind, name: orgName === NO_ORG ? ownName : `${orgName}/${ownName}` })
-  return found.filter((repo) => isRepoName(repo.name)).slice(0, MAX_SPELLINGS)
+  const valid = found.filter((repo) => isRepoName(repo.name))
+  return { found: valid.slice(0, MAX_SPELLINGS), isComplete: pages <= MAX_PAGES && valid.length <= MAX_SPELLINGS }
 }
 
 /** Each page begins at the next spelling that could exist, so the other folders between two spellings are not listed. */

@@ -37,6 +37,8 @@ export interface Details extends Settings {
   createsObject?: boolean
   copy?: { source: string; metadataDirective?: string }
   isReplica?: boolean
+  /** If true, a statement that withholds a resource also withholds it in any other case. */
+  withholdsAnyCase?: boolean
   newBucket?: { ownership?: ObjectOwnership; objectLock: boolean }
   /**
    * Looks up the settings, such as tags and ACL, that the request inherits from its multipart upload or its source
@@ -83,6 +85,7 @@ export const withDetails = (
   createsObject: details.createsObject,
   copy: details.copy,
   isReplica: details.isReplica,
+  withholdsAnyCase: details.withholdsAnyCase,
   newBucket: details.newBucket,
   inherited: details.inherited,
   tags: details.tags,

@@ -34,6 +34,10 @@ export class Question implements AccessRequest, Asked {
     return this.intent.bucket.tenantId
   }
 
+  get withholdsAnyCase(): boolean {
+    return this.intent.withholdsAnyCase === true
+  }
+
   values(key: string): readonly string[] | undefined {
     return conditionValue(key, this)
   }
