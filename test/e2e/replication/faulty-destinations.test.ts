@@ -226,8 +226,14 @@ test('objects for which the destination fails hold up no others', async (t) => {
   await untilAwake(node, 'the last object is there', () => there.keys.has('fine'))
 })
 
-test('a replica keeps its class and its checksum, unless the destination refuses them', async (t) => {
-  const object = { Key: 'k', Body: 'x', StorageClass: 'STANDARD_IA', ChecksumAlgorithm: 'SHA256' } as const
+test('a replica keeps its class, checksum and encryption, unless the destination refuses them', async (t) => {
+  const object = {
+    Key: 'k',
+    Body: 'x',
+    StorageClass: 'STANDARD_IA',
+    ChecksumAlgorithm: 'SHA256',
+    ServerSideEncryption: 'AES256',
+  } as const
   for (const one of [node, other]) await createVersioned(one, 'whole')
   await replicate(node, 'whole', other, rule('whole'))
   const { ChecksumSHA256 } = await s3.send(new PutObjectCommand({ Bucket: 'whole', ...object }))
@@ -235,8 +241,8 @@ test('a replica keeps its class and its checksum, unless the destination refuses
   await untilAwake(node, 'the replica is there', head)
   assert.partialDeepStrictEqual(await head(), { ChecksumSHA256, StorageClass: 'STANDARD_IA' })
 
-  const headers = ['x-amz-storage-class', 'x-amz-checksum-sha256']
-  for (const [at, refused] of [[headers[0]!], [headers[1]!], headers].entries()) {
+  const headers = ['x-amz-storage-class', 'x-amz-checksum-sha256', 'x-amz-server-side-encryption']
+  for (const [at, refused] of [...headers.map((name) => [name]), headers].entries()) {
     const [there, Bucket] = [await oddStore(t), `picky-${at}`]
     await createVersioned(node, Bucket)
     await replicateAll(node, Bucket, there)

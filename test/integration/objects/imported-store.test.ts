@@ -23,6 +23,7 @@ const objectOf = (more: Partial<SourceObject> = {}): SourceObject => ({
   etag: 'old',
   md5: null,
   hidesMd5: false,
+  encryptedBy: null,
   versionId: null,
   modifiedMs: 0,
   storageClass: 'STANDARD',

@@ -33,9 +33,13 @@ export async function copyObject(
     return void (await copiedEtag(client, { method: 'PUT', bucket, key, headers }))
   }
   const { headers } = await client.text({ method: 'HEAD', bucket: from.bucket, key: from.key })
-  const { 'x-amz-tagging-directive': directive, ...settings } = more.settings ?? {}
+  const {
+    'x-amz-tagging-directive': directive,
+    'x-amz-metadata-directive': ofMetadata,
+    ...settings
+  } = more.settings ?? {}
   const tags = directive !== 'REPLACE' && Number(headers['x-amz-tagging-count']) > 0 ? await tagsOf(client, from) : []
-  const kept = { ...settings, ...keptMetadata(headerTexts(headers), tags) }
+  const kept = { ...settings, ...keptMetadata(ofMetadata === 'REPLACE' ? [] : headerTexts(headers), tags) }
   const upload = await createUpload(client, to, kept['content-type'] ?? 'application/octet-stream', kept)
   try {
     const parts: SentPart[] = []

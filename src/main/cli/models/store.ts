@@ -1,6 +1,7 @@
 /** `anvil models pull` and `push`: store the files of a commit, then its manifest, then its ref. */
 import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { formatBytes, formatCount } from '../../../shared/amounts.ts'
+import { contentTypeOf } from '../../../shared/s3/content-types.ts'
 import { fileKey, hashOf, isPath, isSha1, manifestBytes, manifestKey } from '../../features/models/layout.ts'
 import { parseManifest, type RepoFile, repoPrefix, type StoredFile } from '../../features/models/layout.ts'
 import { printJson, printLine } from '../output.ts'
@@ -20,9 +21,6 @@ import { type FileUpload, HASH_HEADER, hasContent, uploadVerified } from './veri
 const ATTEMPTS = 4
 /** The longest ETag that an object can have. The check of the manifest's size uses it. */
 const LONGEST_ETAG = `"${'0'.repeat(32)}-10000"`
-
-/** The tags of another model's file could make a lifecycle rule delete this one. */
-const WITHOUT_TAGS = { 'x-amz-tagging-directive': 'REPLACE' }
 
 /** @param folder the folder to push, or null to pull from the hub */
 export function store(name: string, bucket: string, folder: string | null, options: ModelOptions): Promise<void> {
@@ -116,10 +114,11 @@ async function ensure(repo: StoredRepo, upload: FileUpload, listed?: string, twi
       const conditions = {
         source: { 'x-amz-copy-source-if-match': twin.etag },
         target: unchanged(seen),
-        settings: WITHOUT_TAGS,
+        settings: asUploaded(file),
       }
       // Other people may write the manifests of other repositories. So their hashes are not trusted.
-      if (twin.key.startsWith(repoPrefix(repo)) || (await hasContent(upload, twin.key, twin.etag)))
+      const own = twin.key.startsWith(repoPrefix(repo)) ? await repo.find('HEAD', twin.key) : null
+      if (own?.headers[HASH_HEADER] === hashOf(file) || (await hasContent(upload, twin.key, twin.etag)))
         await copyObject(client, repo.place(twin.key), to, file.size, conditions).catch(unlessRefused)
     } else {
       isFetched = true
@@ -130,3 +129,11 @@ async function ensure(repo: StoredRepo, upload: FileUpload, listed?: string, twi
   }
   throw new FileCommandError('somebody else keeps changing the object')
 }
+
+/** A copy gets the headers of an upload. Its twin may have another type, or tags by which a lifecycle rule deletes it. */
+const asUploaded = (file: RepoFile): Record<string, string> => ({
+  'x-amz-tagging-directive': 'REPLACE',
+  'x-amz-metadata-directive': 'REPLACE',
+  'content-type': contentTypeOf(file.path),
+  [HASH_HEADER]: hashOf(file),
+})

@@ -14,6 +14,8 @@ export interface SourceObject {
   md5: string | null
   /** True if the old store encrypts the object in a way that makes its ETag something other than an MD5. */
   hidesMd5: boolean
+  /** How the old store encrypts the object, or null if it does not. */
+  encryptedBy: 's3' | 'kms' | null
   /**
    * The version id that the object gets in Anvil if the import copies versions. It is null if the object has no version
    * id in the old store.

@@ -10,7 +10,7 @@ import type { Bucket } from '../../directory/contract.ts'
 import type { Checksum, PartRecord, UploadRecord } from '../../metadata/contract.ts'
 import { composite, DEFAULT_CHECKSUM, isCrc, multipartEtag, wholeChecksum } from '../../objects/assemble.ts'
 import type { BodyWriter } from '../../objects/body-writer.ts'
-import type { Tags } from '../../objects/contract.ts'
+import type { RequestedEncryption, Tags } from '../../objects/contract.ts'
 import { MultipartUploads, type MultipartOptions } from '../../objects/multipart.ts'
 import type { ImportSource, SourceObject } from './contract.ts'
 
@@ -62,7 +62,7 @@ export async function copyParts(
     tags,
     lock: { retention, legalHold },
     initiator: 'import',
-    encryption: { kind: 'bucket-default' },
+    encryption: encryptionOfCopy(bucket, object.encryptedBy),
     checksumAlgorithm: isKept ? given.algorithm : DEFAULT_CHECKSUM.algorithm,
     checksumType: isKept ? given.type : 'FULL_OBJECT',
   })
@@ -138,6 +138,10 @@ async function writeParts(
   if (first !== size) throw new OtherParts()
   return { parts, crc }
 }
+
+/** An encrypted object stays encrypted, but with a key of Anvil. A bucket with default encryption uses that. */
+export const encryptionOfCopy = ({ configuration }: Bucket, kind: SourceObject['encryptedBy']): RequestedEncryption =>
+  kind === null || configuration.encryption !== undefined ? { kind: 'bucket-default' } : { kind }
 
 const NO_BYTES = { first: null, length: 0, chunks: [], close(): void {} }
 

@@ -13,7 +13,7 @@ import { newDataKey } from '../../objects/encryption.ts'
 import type { MultipartOptions } from '../../objects/multipart.ts'
 import { versionIdOf } from '../other-stores/remote-object.ts'
 import { type Importer, OLDER_VERSION, type SourceBody, type SourceOf, type SourceVersion } from './contract.ts'
-import { copyParts, fill, type CopiedObject } from './copy-parts.ts'
+import { copyParts, encryptionOfCopy, fill, type CopiedObject } from './copy-parts.ts'
 
 export class ImportCopier implements Importer {
   readonly sourceOf: SourceOf
@@ -235,8 +235,8 @@ async function write(
   found: SourceBody,
   tags: Tags,
 ): Promise<boolean> {
-  const { md5, hidesMd5: _hidesMd5, isTagged: _isTagged, checksum, ...object } = found.object
-  const { dataKey, encryption } = newDataKey({ kind: 'bucket-default' }, bucket, options.keys)
+  const { md5, hidesMd5: _hidesMd5, encryptedBy, isTagged: _isTagged, checksum, ...object } = found.object
+  const { dataKey, encryption } = newDataKey(encryptionOfCopy(bucket, encryptedBy), bucket, options.keys)
   const isWhole = checksum?.type === 'FULL_OBJECT'
   const writer = await openBody(
     options,

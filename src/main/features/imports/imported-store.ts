@@ -254,7 +254,7 @@ const isConditional = ({ ifMatch, ifSize, ifModifiedMs }: DeleteCondition): bool
 const recordOf = (
   bucket: Bucket,
   key: string,
-  { md5: _md5, hidesMd5: _hidesMd5, isTagged: _isTagged, ...object }: SourceObject,
+  { md5: _md5, hidesMd5: _hidesMd5, encryptedBy: _encryptedBy, isTagged: _isTagged, ...object }: SourceObject,
   tags: Record<string, string>,
 ): ObjectHead => ({
   ...object,

@@ -57,6 +57,7 @@ export function objectOf(headers: IncomingHttpHeaders): SourceObject {
     etag: unquoted(headers.etag),
     md5: md5Of(headers),
     hidesMd5: hidesMd5(headers),
+    encryptedBy: encryptionOf(headers),
     versionId: versionIdOf(String(headers['x-amz-version-id'] ?? '')),
     modifiedMs: parseHttpDate(headers['last-modified'] ?? '') ?? Number.NaN,
     storageClass: readableClass(textOf(headers['x-amz-storage-class'])),
@@ -73,6 +74,11 @@ export function objectOf(headers: IncomingHttpHeaders): SourceObject {
     legalHold: headers[LEGAL_HOLD] === 'ON',
     checksum: checksumOf(headers),
   }
+}
+
+function encryptionOf(headers: IncomingHttpHeaders): SourceObject['encryptedBy'] {
+  const name = String(headers['x-amz-server-side-encryption'] ?? '')
+  return name === '' ? null : name.includes('kms') ? 'kms' : 's3'
 }
 
 function retentionOf(headers: IncomingHttpHeaders): Retention | null {

@@ -1,10 +1,12 @@
-/** A replica gets the storage class and the checksum of its object. A store that refuses them gets it without. */
+/** A replica gets the encryption, checksum and storage class of its object. A store that refuses one gets it without. */
 import { S3Failure } from '../../s3/client.ts'
 import type { OutgoingReplica } from './contract.ts'
 
 type Header = readonly [name: string, value: string]
 
 const CLASS = 'x-amz-storage-class'
+const CHECKSUM = 'x-amz-checksum-'
+const ENCRYPTION = 'x-amz-server-side-encryption'
 /** A policy that allows only some classes answers with 403. */
 const REFUSALS = new Set([400, 403, 501])
 /** These errors have status 400, but say nothing of the headers. */
@@ -12,13 +14,17 @@ const TRANSIENT = new Set(['BadDigest', 'IncompleteBody', 'RequestTimeout'])
 /** For how long a header that a store has refused is not tried again. */
 const REMEMBERED_MS = 600_000
 
-/** A class in the rule wins. A composite checksum depends on the parts, which the replica does not have. */
+/**
+ * Returns the most important header first. A key or a class in the rule wins. A composite checksum depends on the parts,
+ * which the replica does not have.
+ */
 export function optionalHeadersOf({ object, rule }: OutgoingReplica, isInParts: boolean): Header[] {
-  const { storageClass, checksum } = object
+  const { storageClass, checksum, encryption } = object
   const headers: Header[] = []
+  if (rule.kmsKey === undefined && encryption.kind !== 'none')
+    headers.push([ENCRYPTION, encryption.kind === 'kms' ? 'aws:kms' : 'AES256'])
+  if (!isInParts && checksum?.type === 'FULL_OBJECT') headers.push([CHECKSUM + checksum.algorithm, checksum.value])
   if (rule.storageClass === undefined && storageClass !== 'STANDARD') headers.push([CLASS, storageClass])
-  if (!isInParts && checksum?.type === 'FULL_OBJECT')
-    headers.push([`x-amz-checksum-${checksum.algorithm}`, checksum.value])
   return headers
 }
 
@@ -31,10 +37,9 @@ export class OptionalHeaders {
     const all = wanted.filter(
       (one) => performance.now() - (this.#refusedMs.get(kindOf(one)) ?? -Infinity) > REMEMBERED_MS,
     )
-    const choices = [all, ...(all.length > 1 ? all.toReversed().map((one) => [one]) : []), []]
     // A policy may concern only this key, so its refusal is not remembered.
     let isByPolicy = false
-    for (const headers of choices) {
+    for (const headers of choicesOf(all)) {
       try {
         await put(Object.fromEntries(headers))
       } catch (error) {
@@ -49,7 +54,14 @@ export class OptionalHeaders {
   }
 }
 
-const kindOf = ([name, value]: Header): string => (name === CLASS ? value : name)
+/** All subsets of the headers. The first header is given up last. */
+function choicesOf([first, ...others]: readonly Header[]): Header[][] {
+  if (first === undefined) return [[]]
+  const rest = choicesOf(others)
+  return [...rest.map((headers) => [first, ...headers]), ...rest]
+}
+
+const kindOf = ([name, value]: Header): string => (name.startsWith(CHECKSUM) ? name : value)
 
 const isRefusal = (error: unknown): error is S3Failure =>
   error instanceof S3Failure && REFUSALS.has(error.status) && !TRANSIENT.has(error.code)

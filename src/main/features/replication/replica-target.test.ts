@@ -54,6 +54,7 @@ const put = (key: string, text: string): Promise<string | null> =>
       tags: {},
       retention: null,
       legalHold: false,
+      encryption: { kind: 'none' },
       versionId: null,
       modifiedMs: 1,
       etag: '',
