@@ -8,7 +8,6 @@ import type { Logger } from '../../shared/logger.ts'
 import type { MaybePromise } from '../../shared/maybe-promise.ts'
 import { IMPORT_HEADER } from '../../shared/s3/names.ts'
 import type { NotificationTarget } from '../../shared/s3/notification-target.ts'
-import { regionForClients } from '../../shared/s3/region.ts'
 import { accountOf, canonicalIdOf } from '../access/index.ts'
 import type { Caller, Bucket, Directory } from '../directory/contract.ts'
 import type { ObjectHead } from '../metadata/contract.ts'
@@ -27,7 +26,7 @@ import {
   invalidRequest,
   malformedXml,
   noSuchBucket,
-  S3Error,
+  type S3Error,
   toS3Error,
 } from '../s3/errors.ts'
 import type { Hub } from './features.ts'
@@ -36,6 +35,7 @@ import { ClientGone, headWith, type RequestHead } from './http/exchange.ts'
 import type { RequestHeaders } from './http/headers.ts'
 import { nullIfMissing } from './operations/object-answer.ts'
 import type { AnyOperation, Call, Plan, ReadDocumentOptions } from './operations/operation.ts'
+import { permanentRedirect } from './permanent-redirect.ts'
 import { type AccessedBucket, actionOn, type Intent, withDetails } from './permissions/intent.ts'
 import { type CheckedRequest, Permissions } from './permissions/permissions.ts'
 import type { Quotas, Reservation } from './quotas.ts'
@@ -470,23 +470,4 @@ const isWhole = (bucket: AccessedBucket): bucket is Bucket => bucket.configurati
 function hostOf(endpoint: string): string | null {
   const url = URL.parse(endpoint)
   return url !== null && (url.protocol === 'http:' || url.protocol === 'https:') ? url.host : null
-}
-
-/**
- * Makes S3's PermanentRedirect error. `host` includes the port. The error also names the region, because a client
- * behind a proxy may have to reach that region at another address.
- */
-function permanentRedirect(bucket: Bucket, host: string | null): S3Error {
-  const region = regionForClients(bucket.region)
-  const endpoint = host === null ? [] : [['Endpoint', host] as const]
-  return new S3Error(
-    'PermanentRedirect',
-    301,
-    'The bucket you are attempting to access must be addressed using the specified endpoint. ' +
-      'Please send all future requests to this endpoint.',
-    {
-      elements: [...endpoint, ['Bucket', bucket.name], ['Region', region]],
-      headers: [['x-amz-bucket-region', region]],
-    },
-  )
 }
