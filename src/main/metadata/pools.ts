@@ -62,7 +62,9 @@ export function createPools(options: MetadataOptions): Pools {
     onDiskFull: options.onDiskFull,
     onMoved: (bucketIds) => bucketIds.forEach((bucketId) => moved.set(bucketId, Symbol())),
   }
-  const requests = new Pool(common)
+  // Postgres takes a bucket for small until it has analyzed its rows. A bitmap scan would then read all of them for each
+  // page of a listing.
+  const requests = new Pool({ ...common, setup: 'SET enable_bitmapscan = off' })
   const read = new Pool({ ...common, size: sizes.read, setup: LOOKUP_SETUP })
   const write = new Pool({ ...common, size: writers, setup: WRITER_SETUP })
   const uploads = new Pool({

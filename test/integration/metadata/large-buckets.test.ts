@@ -18,7 +18,7 @@ import { until } from '../../support/until.ts'
 const MANY = 3000
 
 let t: TestMetadata
-before(async () => (t = await startMetadata()))
+before(async () => (t = await startMetadata({}, { settings: { autovacuum: 'off' } })))
 after(() => t.stop())
 
 /** As a node does that knows nothing of the counter. */
@@ -32,14 +32,17 @@ async function complete({ uploads }: ObjectMetadata, { bucketId, uploadId, key }
   const part = { partNumber: 1, size: 1, etag: 'e', checksum: null, modifiedMs: 0, body }
   await uploads.putPart(bucketId, uploadId, part, [])
   const assemble = () => ({ size: 1, etag: 'whole', checksum: null })
-  await uploads.complete({ bucketId, uploadId, key, parts: [part], condition: {}, assemble })
+  await uploads.complete({ bucketId, uploadId, key, parts: [{ partNumber: 1, etag: 'e' }], condition: {}, assemble })
 }
 
 /** Runs `work` on a node of its own, and waits until its connections have ended. They report their reads only then. */
 async function onNewNode(work: (node: ObjectMetadata) => Promise<void>): Promise<void> {
   const node = await t.another({ connection: { ...t.postgres.config, application_name: 'counted' } })
-  await work(node)
-  await node.close()
+  try {
+    await work(node)
+  } finally {
+    await node.close()
+  }
   const running = `SELECT FROM pg_stat_activity WHERE application_name = 'counted'`
   await until('its connections have ended', async () => (await t.sql(running)).length === 0)
 }
@@ -57,6 +60,8 @@ async function rowsRead(work: (node: ObjectMetadata) => Promise<void>): Promise<
 
 async function largeBucket(hasVersions: boolean): Promise<BucketId> {
   const bucket = await t.bucket()
+  // The planner knows only the earlier buckets.
+  await t.sql('ANALYZE objects, object_versions, uploads')
   await onNewNode(async ({ buckets, objects }) => {
     if (hasVersions) await buckets.setVersioning(bucket, 'Enabled')
     const putAll = () =>
@@ -82,8 +87,12 @@ for (const hasVersions of [false, true]) {
       await objects.putReference({ ...(await objects.get(bucketId, 'done'))!, key: 'copy' }, {})
       await versions.setTags(bucketId, 'many/2', undefined, { a: 'b' })
       await objects.delete(bucketId, 'many/3', {})
-      for (const delimiter of ['', '/']) {
-        const page = { bucketId, prefix: '', delimiter, limit: 10 }
+      for (const [prefix, delimiter] of [
+        ['', ''],
+        ['', '/'],
+        ['many/', '/'],
+      ] as const) {
+        const page = { bucketId, prefix, delimiter, limit: 10 }
         await objects.list({ ...page, after: '' })
         await versions.list({ ...page, keyAfter: '' })
         await uploads.list({ ...page, keyAfter: '', uploadIdAfter: '' })
