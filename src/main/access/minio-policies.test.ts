@@ -92,6 +92,46 @@ test('a policy reads back as it was sent, but a statement cannot hide behind the
   assert.throws(() => translatePolicy(hiding), /must not begin with/)
 })
 
+test('changed statements read back as they were sent', () => {
+  const Condition = { StringEquals: { 'aws:username': 'ann' } }
+  const Statement = [
+    { Sid: 'Mine', Effect: 'Allow', Action: ['s3:*'], NotResource: ['arn:aws:s3:::b/*'] },
+    { Effect: 'Allow', Action: 's3:GetObject', NotResource: 'arn:aws:s3:::c/*' },
+    { Sid: 'Admins', Effect: 'Allow', Action: ['admin:*'], Condition },
+    { Effect: 'Allow', Action: ['admin:*', 's3:*'], Resource: ['arn:aws:s3:::a/*'] },
+    { Effect: 'Allow', Action: ['kms:*', 'admin:ListUsers'] },
+    { Effect: 'Deny', Action: ['admin:CreateUser'] },
+    { Effect: 'Deny', Action: ['s3:*', 'admin:DeleteUser'], Resource: ['arn:aws:s3:::d/*'] },
+  ]
+  for (const statements of [Statement, ...Statement.map((one) => [one])]) {
+    const sent = { Version: '2012-10-17', ID: 'mine', Statement: statements }
+    const stored = translatePolicy(sent)
+    parsePolicy(stored, 'identity')
+    assert.deepEqual(JSON.parse(asSent(stored)), sent)
+    assert.equal(translatePolicy(JSON.parse(stored) as Record<string, unknown>), stored)
+  }
+})
+
+test('a Sid that looks like that of a changed statement neither hides nor adds a permission', () => {
+  const [narrow, wide] = ['arn:aws:s3:::a/x', '*']
+  const policyWith = (Sid: string, Resource: string) => ({
+    Version: '2012-10-17',
+    Statement: [{ Sid, Effect: 'Allow', Action: 's3:*', Resource }],
+  })
+  const claiming = (fields: object) => `AnvilChanged${JSON.stringify({ Sid: null, ...fields })}`
+  for (const Sid of [
+    claiming({ Resource: narrow }),
+    claiming({ NotAction: 'admin:*' }),
+    'AnvilChanged{',
+    'AnvilAdmin',
+  ]) {
+    const stored = JSON.stringify(policyWith(Sid, wide))
+    assert.equal(asSent(stored), stored)
+  }
+  const sent = policyWith(claiming({ Resource: wide }), narrow)
+  assert.deepEqual(JSON.parse(translatePolicy(sent)), sent)
+})
+
 test('a policy that the added statements would make too long has the buckets in its own statements', () => {
   const Statement = [{ Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::a/*' }]
   assert.deepEqual(JSON.parse(translatePolicy({ Statement }, 150)).Statement, [

@@ -1,6 +1,7 @@
 /** MinIO's built-in policies, and the translation of its policy documents to IAM's. IAM then validates the result. */
+import { isDeepStrictEqual } from 'node:util'
 import { isObject } from '../../shared/json/is-object.ts'
-import { malformedPolicy } from '../../shared/s3/iam-error.ts'
+import { IamError, malformedPolicy } from '../../shared/s3/iam-error.ts'
 import { listOf, parsePolicy, PolicyError } from './policy.ts'
 
 const VERSION = '2012-10-17'
@@ -12,6 +13,11 @@ const MAX_DEPTH = 8
 const ALL_OBJECTS = /^(arn:aws:s3:::[^/]+)\/\*$/
 /** The start of the Sid of each statement that the translation adds for a bucket. */
 const ADDED = 'AnvilAdded'
+/** The Sid of the statement that takes over the admin actions of a statement that also has other actions. */
+const SPLIT = 'AnvilAdmin'
+/** The start of the Sid of a changed statement. JSON follows, with the sent values of the changed fields. */
+const CHANGED = 'AnvilChanged'
+const CHANGEABLE_FIELDS = ['Sid', 'Action', 'Resource', 'NotResource']
 /** The actions that a client needs to find a bucket and its keys. */
 const LISTING_ACTIONS = [
   's3:GetBucketLocation',
@@ -43,12 +49,10 @@ export function translatePolicy(policy: Readonly<Record<string, unknown>>, maxCh
   if (isDeeperThan(MAX_DEPTH, policy)) throw malformedPolicy('The policy is nested too deeply.')
   const { Version: version, ID: id, Statement: statements, ...rest } = policy
   // A policy that was read through IAM already has the added statements.
-  const own = withoutRepeats(
-    listOf(statements)
-      .filter((one) => !isAdded(one))
-      .flatMap(translateStatement),
+  const sent = listOf(statements).filter((one) => !isAdded(one))
+  const marked = withoutRepeats(sent.flatMap(translateReversibly)).flatMap((one, at) =>
+    withBuckets(one, `${ADDED}${at + 1}`),
   )
-  const marked = own.flatMap((one, at) => withBuckets(one, `${ADDED}${at + 1}`))
   if (withoutRepeats([...marked, ...listOf(statements).filter(isAdded)]).length > marked.length)
     throw malformedPolicy(`A Sid must not begin with ${ADDED}.`)
   const textOf = (translated: unknown[]): string =>
@@ -60,18 +64,48 @@ export function translatePolicy(policy: Readonly<Record<string, unknown>>, maxCh
       Statement: statements === undefined ? undefined : translated,
     })
   const text = textOf(marked)
-  return text.length <= maxChars ? text : textOf(withoutRepeats(own.flatMap((one) => withBuckets(one, undefined))))
+  if (text.length <= maxChars) return text
+  return textOf(withoutRepeats(sent.flatMap(translateStatement).flatMap((one) => withBuckets(one, undefined))))
 }
 
 /**
- * Returns a stored policy without the statements that `translatePolicy` has added, so that tools read what they have
- * sent. A statement that only has such a Sid stays, so nobody can hide a permission in it.
+ * Reverses `translatePolicy`, so that tools read what they have sent. The result must translate to the stored policy
+ * again. Otherwise the stored one is returned, so nobody can hide a permission behind the Sid of a translated statement.
  */
 export function asSent(stored: string): string {
-  if (!stored.includes(`"${ADDED}`)) return stored
+  if (!/"(Anvil|Id")/.test(stored)) return stored
   const policy = JSON.parse(stored) as Record<string, unknown>
-  const sent = { ...policy, Statement: listOf(policy['Statement']).filter((statement) => !isAdded(statement)) }
-  return translatePolicy(sent) === stored ? JSON.stringify(sent) : stored
+  const { Version, Id: ID, Statement } = policy
+  const own = listOf(Statement).filter((one) => !isAdded(one) && !(isObject(one) && one['Sid'] === SPLIT))
+  try {
+    const sent = { Version, ID, Statement: own.map(withSentFields) }
+    return isDeepStrictEqual(JSON.parse(translatePolicy(sent)), policy) ? JSON.stringify(sent) : stored
+  } catch (error) {
+    // The policy was written through IAM, with a Sid that only looks like one of the translation.
+    if (error instanceof SyntaxError || error instanceof IamError) return stored
+    throw error
+  }
+}
+
+/** Like `translateStatement`, but the Sids say what `asSent` must reverse. */
+function translateReversibly(sent: unknown): unknown[] {
+  const translated = translateStatement(sent).map(withExceptedBuckets)
+  const own = translated.at(-1)
+  if (!isObject(sent) || !isObject(own)) return translated
+  const changed = CHANGEABLE_FIELDS.filter((name) => !isDeepStrictEqual(own[name], sent[name]))
+  if (changed.length === 0) return translated
+  const fields = Object.fromEntries(['Sid', ...changed].map((name) => [name, sent[name] ?? null]))
+  return [
+    ...translated.slice(0, -1).map((admin) => ({ Sid: SPLIT, ...(admin as object) })),
+    { ...own, Sid: CHANGED + JSON.stringify(fields) },
+  ]
+}
+
+/** Gives a changed statement the fields back that its Sid has. null stands for a field that was not sent. */
+function withSentFields(statement: unknown): unknown {
+  if (!isObject(statement) || !String(statement['Sid']).startsWith(CHANGED)) return statement
+  const fields = JSON.parse(String(statement['Sid']).slice(CHANGED.length)) as object
+  return Object.fromEntries(Object.entries({ ...statement, ...fields }).filter(([, value]) => value !== null))
 }
 
 const isAdded = (statement: unknown): boolean =>
@@ -100,22 +134,32 @@ function translateStatement(statement: unknown): unknown[] {
  * Allow gets only the listing of the bucket, because its author may not know that MinIO also allows changing it.
  */
 function withBuckets(statement: unknown, Sid: string | undefined): unknown[] {
-  if (!isObject(statement)) return [statement]
-  const { Effect, Resource, NotResource, Condition } = statement
-  const named = listOf(Resource ?? NotResource)
+  if (!isObject(statement) || statement['Resource'] === undefined) return [withExceptedBuckets(statement)]
+  const { Effect, Resource, Condition } = statement
+  const added = bucketsBehind(Resource)
+  if (added.length === 0) return [statement]
+  if (Effect === 'Deny') {
+    if (Sid === undefined) return [{ ...statement, Resource: [...listOf(Resource), ...added] }]
+    return [statement, { ...statement, Sid, Resource: added }]
+  }
+  const Action = listingActionsOf(statement)
+  return Action.length === 0 ? [statement] : [statement, { Sid, Effect, Action, Resource: added, Condition }]
+}
+
+/** Adds the buckets to the exceptions of an Allow. */
+function withExceptedBuckets(statement: unknown): unknown {
+  if (!isObject(statement) || statement['Effect'] === 'Deny') return statement
+  const added = bucketsBehind(statement['NotResource'])
+  return added.length === 0 ? statement : { ...statement, NotResource: [...listOf(statement['NotResource']), ...added] }
+}
+
+/** The ARNs of the buckets that the resources name only as `BUCKET/*`. */
+function bucketsBehind(resources: unknown): string[] {
+  const named = listOf(resources)
   const buckets = named
     .map((resource) => (typeof resource === 'string' ? ALL_OBJECTS.exec(resource)?.[1] : undefined))
     .filter((bucket) => bucket !== undefined)
-  const added = [...new Set(buckets).difference(new Set(named))]
-  if (added.length === 0) return [statement]
-  if (Effect === 'Deny') {
-    if (Resource === undefined) return [statement]
-    if (Sid === undefined) return [{ ...statement, Resource: [...named, ...added] }]
-    return [statement, { ...statement, Sid, Resource: added }]
-  }
-  if (Resource === undefined) return [{ ...statement, NotResource: [...named, ...added] }]
-  const Action = listingActionsOf(statement)
-  return Action.length === 0 ? [statement] : [statement, { Sid, Effect, Action, Resource: added, Condition }]
+  return [...new Set(buckets).difference(new Set(named))]
 }
 
 function listingActionsOf({ Action, NotAction }: Record<string, unknown>): string[] {

@@ -106,6 +106,20 @@ describe('as in MinIO', { skip, timeout: 180_000 }, () => {
     assert.deepEqual(read, sent)
   })
 
+  test('a policy with admin actions or NotResource reads back as it was sent', async () => {
+    const Statement = [
+      { Effect: 'Allow', Action: ['admin:*'] },
+      { Effect: 'Deny', Action: ['admin:DeleteUser'] },
+      { Sid: 'Others', Effect: 'Allow', Action: ['s3:*'], NotResource: ['arn:aws:s3:::yours/*'] },
+    ]
+    const [sent, file] = [{ Version: '2012-10-17', Statement }, join(node.dir, 'changed.json')]
+    writeFileSync(file, JSON.stringify(sent))
+    await mc(node.endpoint, `admin policy create s changed ${file}`)
+    assert.deepEqual(JSON.parse(await mc(node.endpoint, 'admin policy info s changed')).policyInfo.Policy, sent)
+    await mc(node.endpoint, `admin user svcacct add s ${node.credentials.accessKeyId} --access-key job --policy ${file}`)
+    assert.deepEqual(JSON.parse(await mc(node.endpoint, 'admin user svcacct info s job')).policy, sent)
+  })
+
   test("a session policy on a bucket's objects also covers its listing", async () => {
     const on = (Effect: string, name: string) => ({ Effect, Action: ['s3:*'], Resource: [`arn:aws:s3:::${name}`] })
     const lists = async (endpoint: string, ...Statement: object[]) => {
