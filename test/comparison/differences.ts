@@ -127,6 +127,19 @@ export const SECTIONS: Record<string, Difference[]> = {
       why: 'Anvil has roles',
     },
     {
+      topic: 'the times in listings and in the answers of copies',
+      minio: 'have milliseconds',
+      anvil:
+        "the same with MinIO's variables or command, or with ANVIL_LIST_MILLISECONDS. Versions of a key that are written at the same moment can have the same time",
+      why: 'AWS gives whole seconds',
+    },
+    {
+      topic: 'an upload without a digest that gets a retention or a legal hold, such as a presigned PUT',
+      minio: 'accepted',
+      anvil: "accepted from MinIO's clients, with MinIO's variables or command, or with ANVIL_OPTIONAL_DIGESTS",
+      why: 'AWS refuses it',
+    },
+    {
       topic: '`x-minio-force-delete`',
       minio: 'deletes all below a prefix, or a bucket with its objects',
       anvil: '501, or BucketNotEmpty. `mc rm --recursive --versions --force` and `mc rb --force` work',

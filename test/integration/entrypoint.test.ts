@@ -87,6 +87,14 @@ test('Anvil accepts what MinIO accepts only with the variables or the command of
   assert.deepEqual(valuesOf([], { MINIO_ROOT_USER: 'app', ANVIL_SIGNATURE_V2: 'false' }, ...names), ['true', 'false'])
 })
 
+test("with MinIO's variables or command, listings have milliseconds and locked uploads need no digest", () => {
+  const names = ['ANVIL_LIST_MILLISECONDS', 'ANVIL_OPTIONAL_DIGESTS']
+  assert.deepEqual(valuesOf([], {}, ...names), [undefined, undefined])
+  assert.deepEqual(valuesOf(['server', data], {}, ...names), ['true', 'true'])
+  const env = { MINIO_ROOT_USER: 'app', ANVIL_LIST_MILLISECONDS: 'false' }
+  assert.deepEqual(valuesOf([], env, ...names), ['false', 'true'])
+})
+
 test("each of MinIO's folders gets a drive, and the first one the state", () => {
   const drives = (args: string[], env = {}) => valuesOf(['server', ...args], env, 'ANVIL_STATE_DIR', 'ANVIL_DATA_DIRS')
   assert.deepEqual(drives(['/d{1...3}']), ['/d1', '/d1/drive1,/d2/drive1,/d3/drive1'])

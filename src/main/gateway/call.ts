@@ -61,6 +61,8 @@ export interface CallComponents {
   ignoreAcls: boolean
   defaultCors: Call['defaultCors']
   dummyRoles: boolean
+  listedTime: Call['listedTime']
+  optionalDigests: boolean
   countLimits: Call['countLimits']
   signatureV2: boolean
   lifecycleDayMs: number
@@ -125,6 +127,14 @@ export class OperationCall implements Call, CheckedRequest {
 
   get ignoreAcls(): boolean {
     return this.#components.ignoreAcls
+  }
+
+  get listedTime(): Call['listedTime'] {
+    return this.#components.listedTime
+  }
+
+  get optionalDigests(): boolean {
+    return this.#components.optionalDigests
   }
 
   get countLimits(): Call['countLimits'] {

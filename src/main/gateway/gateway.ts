@@ -11,6 +11,7 @@ import type { Logger } from '../../shared/logger.ts'
 import { toS3Error } from '../s3/errors.ts'
 import { Admission } from './admission.ts'
 import { ANONYMOUS } from './auth/authenticate.ts'
+import { isoMilliseconds, isoSeconds } from '../s3/dates.ts'
 import { SigningKeys } from '../s3/signing-key.ts'
 import type { RequestFigures } from '../observability/thread-metrics.ts'
 import { TraceTap } from '../observability/trace-tap.ts'
@@ -178,6 +179,8 @@ class S3Gateway implements Gateway {
     ignoreAcls = false,
     corsOrigins = [],
     dummyRoles = false,
+    listMilliseconds = false,
+    optionalDigests = false,
     countLimits = {},
     signatureV2 = false,
     lifecycleDayMs = DAY_MS,
@@ -207,6 +210,8 @@ class S3Gateway implements Gateway {
       ignoreAcls,
       defaultCors: defaultCors(corsOrigins),
       dummyRoles,
+      listedTime: listMilliseconds ? isoMilliseconds : isoSeconds,
+      optionalDigests,
       countLimits,
       signatureV2,
       lifecycleDayMs,

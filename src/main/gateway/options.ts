@@ -62,6 +62,16 @@ export interface GatewayOptions {
    */
   dummyRoles?: Config['dummyRoles']
   /**
+   * Whether the times in listings and in the answers of copies have milliseconds.
+   * @default false
+   */
+  listMilliseconds?: Config['listMilliseconds']
+  /**
+   * Whether the upload of a locked version is accepted without a digest.
+   * @default false
+   */
+  optionalDigests?: Config['optionalDigests']
+  /**
    * How many buckets a tenant may have, and how many unfinished uploads a bucket.
    * @default no limits
    */

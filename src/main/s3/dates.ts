@@ -9,6 +9,10 @@ const TWO_DIGITS = Array.from({ length: 60 }, (_, number) => String(number).padS
 /** Formats a time as ISO 8601, for XML answers. As on S3, the milliseconds are always `.000`. */
 export const isoSeconds = (ms: number): string => `${isoDay(ms)}${timeOf(ms)}.000Z`
 
+/** Like `isoSeconds`, but with the milliseconds, as MinIO gives them. */
+export const isoMilliseconds = (ms: number): string =>
+  `${isoDay(ms)}${timeOf(ms)}.${String(ms - Math.floor(ms / 1000) * 1000).padStart(3, '0')}Z`
+
 /** HTTP's date form (RFC 9110 §5.6.7). */
 export const httpDate = (ms: number): string => `${httpDay(ms)}${timeOf(ms)} GMT`
 

@@ -1,9 +1,10 @@
 /** What programs that were written for MinIO rely on. The same calls go to a real MinIO and to Anvil. */
 // @set safety
 import assert from 'node:assert/strict'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { AssumeRoleCommand, GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts'
 import { CreateAccessKeyCommand, IAMClient } from '@aws-sdk/client-iam'
 import * as s3 from '@aws-sdk/client-s3'
@@ -12,6 +13,7 @@ import { SDKS } from '../../comparison/sdks.ts'
 import { MC, Program } from '../../support/minio-clients.ts'
 import type { NodeProcess } from '../../support/node-process.ts'
 import { signedRequest } from '../../support/raw-http.ts'
+import { presign } from '../../support/sigv4.ts'
 import { until } from '../../support/until.ts'
 
 const JAR = SDKS.java.needs
@@ -95,6 +97,48 @@ describe('as in MinIO', { skip, timeout: 180_000 }, () => {
     await until('three versions stay', async () => (await versions()).length === 3)
   })
 
+  test('versions that were written within a second are told apart by their times', async () => {
+    const [Bucket, bodies] = ['quick', Array.from({ length: 13 }, (_, at) => `version ${at}`)]
+    const outcome = await same(async (endpoint) => {
+      const client = node.s3({ endpoint })
+      await mc(endpoint, `mb --with-versioning s/${Bucket}`)
+      const after: Date[] = []
+      for (const Body of bodies) {
+        await client.send(new s3.PutObjectCommand({ Bucket, Key: 'a', Body }))
+        await sleep(2)
+        after.push(new Date())
+        await sleep(2)
+      }
+      const folder = join(node.dir, `versions-${new URL(endpoint).port}`)
+      await printed('rclone', ['copy', '--s3-versions', `:s3:${Bucket}`, folder], {
+        RCLONE_S3_PROVIDER: 'Minio',
+        RCLONE_S3_ENDPOINT: endpoint,
+        RCLONE_S3_ACCESS_KEY_ID: node.credentials.accessKeyId,
+        RCLONE_S3_SECRET_ACCESS_KEY: node.credentials.secretAccessKey,
+      })
+      const copied = readdirSync(folder).map((name) => readFileSync(join(folder, name), 'utf8'))
+      return [copied.toSorted(), await mc(endpoint, `cat --rewind ${after[4]!.toISOString()} s/${Bucket}/a`)]
+    })
+    assert.deepEqual(outcome, [bodies.toSorted(), 'version 4'])
+  })
+
+  test('a bucket with a default retention takes a presigned PUT without a digest, and locks it', async () => {
+    const outcome = await same(async (endpoint) => {
+      await mc(endpoint, 'mb --with-lock s/retained')
+      await mc(endpoint, 'retention set --default GOVERNANCE 1d s/retained')
+      const { credentials } = node
+      const path = presign(
+        { method: 'PUT', path: '/retained/a', headers: { host: new URL(endpoint).host }, credentials },
+        60,
+      )
+      const { status } = await fetch(endpoint + path, { method: 'PUT', body: 'a' })
+      if (status !== 200) return [status]
+      const head = await node.s3({ endpoint }).send(new s3.HeadObjectCommand({ Bucket: 'retained', Key: 'a' }))
+      return [status, head.ObjectLockMode]
+    })
+    assert.deepEqual(outcome, [200, 'GOVERNANCE'])
+  })
+
   test('a policy reads back as it was sent', async () => {
     const on = (Effect: string, name: string) => ({ Effect, Action: ['s3:*'], Resource: [`arn:aws:s3:::${name}/*`] })
     const sent = { Version: '2012-10-17', Statement: [on('Allow', 'mine'), on('Deny', 'yours')] }
@@ -116,7 +160,10 @@ describe('as in MinIO', { skip, timeout: 180_000 }, () => {
     writeFileSync(file, JSON.stringify(sent))
     await mc(node.endpoint, `admin policy create s changed ${file}`)
     assert.deepEqual(JSON.parse(await mc(node.endpoint, 'admin policy info s changed')).policyInfo.Policy, sent)
-    await mc(node.endpoint, `admin user svcacct add s ${node.credentials.accessKeyId} --access-key job --policy ${file}`)
+    await mc(
+      node.endpoint,
+      `admin user svcacct add s ${node.credentials.accessKeyId} --access-key job --policy ${file}`,
+    )
     assert.deepEqual(JSON.parse(await mc(node.endpoint, 'admin user svcacct info s job')).policy, sent)
   })
 

@@ -74,6 +74,26 @@ export function accessSettings(setting: ReadSetting, oidcClients: readonly OidcC
       read: form.boolean,
       unset: false,
     }),
+    listMilliseconds: setting('ANVIL_LIST_MILLISECONDS', {
+      group: 'Security',
+      shared: true,
+      meaning:
+        'Give milliseconds in the times of listings and copies, as MinIO does. With `false`, they are whole seconds, ' +
+        'as on AWS. Tools that tell versions apart by their times need them, such as `rclone --s3-versions`.',
+      shown: 'false',
+      read: form.boolean,
+      unset: false,
+    }),
+    optionalDigests: setting('ANVIL_OPTIONAL_DIGESTS', {
+      group: 'Security',
+      shared: true,
+      meaning:
+        'Accept an upload that gets a retention or a legal hold without Content-MD5 or a checksum, as MinIO does. ' +
+        'Presigned URLs and forms usually have none. With `false`, it is refused, as on AWS.',
+      shown: 'false',
+      read: form.boolean,
+      unset: false,
+    }),
     signatureV2: setting('ANVIL_SIGNATURE_V2', {
       group: 'Security',
       shared: true,

@@ -3,7 +3,6 @@ import { isMinioClient } from '../request/minio-client.ts'
 import { AnvilError } from '../../../shared/errors.ts'
 import type { ObjectHead } from '../../metadata/contract.ts'
 import type { CopyObjectRequest, CopySource, PartCopyResult } from '../../objects/contract.ts'
-import { isoSeconds } from '../../s3/dates.ts'
 import { invalidArgument, invalidRequest, notImplemented } from '../../s3/errors.ts'
 import type { Answer } from '../http/answer.ts'
 import { actionOn, type Intent } from '../permissions/intent.ts'
@@ -113,7 +112,7 @@ function copy(call: Call, request: CopyObjectRequest): Promise<Answer> {
   return answerWhenDone(
     call,
     work.then((result) => {
-      const { document, headers: more = [] } = copyDocument('CopyObjectResult', source, result)
+      const { document, headers: more = [] } = copyDocument(call, 'CopyObjectResult', source, result)
       // minio-js reads the ETag from a header.
       if (isMinioClient(call.headers)) more.push(['ETag', quoted(result.etag)])
       return {
@@ -162,6 +161,7 @@ export function checkSource(call: Call, { bucket }: CopySource): void {
 }
 
 export function copyDocument(
+  call: Call,
   root: 'CopyObjectResult' | 'CopyPartResult',
   source: CopySource,
   result: PartCopyResult,
@@ -170,7 +170,7 @@ export function copyDocument(
   return {
     document: s3Document(
       root,
-      element('LastModified', isoSeconds(modifiedMs)) +
+      element('LastModified', call.listedTime(modifiedMs)) +
         element('ETag', quoted(etag)) +
         (checksum === null ? '' : element(checksumElement(checksum.algorithm), checksum.value)) +
         (checksum === null || root === 'CopyPartResult' ? '' : element('ChecksumType', checksum.type)),

@@ -3,7 +3,6 @@ import type { ListEntry, ListPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
 import { eachInSlices, TimeSlices } from '../../../shared/time-slices.ts'
 import { canonicalIdOf } from '../../access/index.ts'
-import { isoSeconds } from '../../s3/dates.ts'
 import { invalidArgument } from '../../s3/errors.ts'
 import { type Answer, xmlAnswer } from '../http/answer.ts'
 import { algorithmName } from '../request/checksum.ts'
@@ -173,6 +172,7 @@ async function entriesXml(
   encode: (text: string) => string,
   withOwner: boolean,
 ): Promise<string> {
+  const { listedTime } = call
   const owner = withOwner ? ownerXml(call) : ''
   const metadata = await listedMetadata(call, page.entries)
   // Each row is built with one template string. Calling `element` for each field was several times slower.
@@ -183,7 +183,7 @@ async function entriesXml(
       prefixes += `<CommonPrefixes><Prefix>${escapeText(encode(entry.prefix))}</Prefix></CommonPrefixes>`
     else {
       const { key, modifiedMs, etag, checksum, size, storageClass } = entry
-      contents += `<Contents><Key>${escapeText(encode(key))}</Key><LastModified>${isoSeconds(modifiedMs)}</LastModified><ETag>&quot;${escapeText(etag)}&quot;</ETag>${
+      contents += `<Contents><Key>${escapeText(encode(key))}</Key><LastModified>${listedTime(modifiedMs)}</LastModified><ETag>&quot;${escapeText(etag)}&quot;</ETag>${
         checksum === null
           ? ''
           : `<ChecksumAlgorithm>${algorithmName(checksum.algorithm)}</ChecksumAlgorithm><ChecksumType>${checksum.type}</ChecksumType>`

@@ -2,7 +2,6 @@
 import type { VersionEntry, VersionPage } from '../../metadata/contract.ts'
 import { MAX_LIST_KEYS } from '../../../shared/limits.ts'
 import { mapInSlices } from '../../../shared/time-slices.ts'
-import { isoSeconds } from '../../s3/dates.ts'
 import { invalidArgument } from '../../s3/errors.ts'
 import { xmlAnswer } from '../http/answer.ts'
 import { algorithmName } from '../request/checksum.ts'
@@ -12,7 +11,7 @@ import { listEncoding } from './list-encoding.ts'
 import { listedMetadata } from './list-metadata.ts'
 import { ownerXml, planListing } from './list-objects.ts'
 import { quoted } from './object-answer.ts'
-import type { Operation } from './operation.ts'
+import type { Call, Operation } from './operation.ts'
 
 export const listObjectVersions: Operation = {
   name: 'ListObjectVersions',
@@ -65,19 +64,25 @@ export const listObjectVersions: Operation = {
           (delimiter === '' ? '' : element('Delimiter', encode(delimiter))) +
           element('EncodingType', encodingType) +
           element('IsTruncated', page.truncated) +
-          (await mapInSlices(entries, (entry) => entryXml(entry, encode, owner, metadata?.get(entry)))).join(''),
+          (await mapInSlices(entries, (entry) => entryXml(call, entry, encode, owner, metadata?.get(entry)))).join(''),
       ),
     )
   }),
 }
 
-function entryXml(entry: VersionEntry, encode: (text: string) => string, owner: string, metadata = ''): string {
+function entryXml(
+  call: Call,
+  entry: VersionEntry,
+  encode: (text: string) => string,
+  owner: string,
+  metadata = '',
+): string {
   if (entry.kind === 'prefix') return parent('CommonPrefixes', element('Prefix', encode(entry.prefix)))
   const shared =
     element('Key', encode(entry.key)) +
     element('VersionId', versionText(entry.versionId)) +
     element('IsLatest', entry.isLatest) +
-    element('LastModified', isoSeconds(entry.modifiedMs))
+    element('LastModified', call.listedTime(entry.modifiedMs))
   if (entry.kind === 'marker') return parent('DeleteMarker', shared + owner)
   return parent(
     'Version',

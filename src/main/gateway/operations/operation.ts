@@ -126,6 +126,10 @@ export interface Call {
   defaultObjectOwnership: ObjectOwnership
   /** Whether the ACL of a new object or bucket is ignored where the bucket has no ACLs, instead of being refused. */
   ignoreAcls: boolean
+  /** Formats a time for a listing or the answer of a copy: in whole seconds, or with milliseconds. */
+  listedTime: (ms: number) => string
+  /** Whether the upload of a locked version is accepted without a digest. */
+  optionalDigests: boolean
   /** The CORS rules of buckets that have none. */
   defaultCors: Bucket['configuration']['cors']
   /** How many buckets a tenant may have, and how many unfinished uploads a bucket. */

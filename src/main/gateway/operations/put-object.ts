@@ -52,7 +52,7 @@ export function parsePut(call: Call, body: BodySpec): { request: PutObjectReques
   const { object, settings } = parseNewObject(call, parseTaggingHeader(headers))
   const isLocked = object.lock !== undefined || bucket.configuration.versioning?.defaultRetention === true
   // MinIO asks for no digest, so its clients may send none.
-  if (isLocked && !isMinioClient(headers)) checkDigestOfLocked(body)
+  if (isLocked && !call.optionalDigests && !isMinioClient(headers)) checkDigestOfLocked(body)
   const condition = parseWriteCondition(headers)
   const writeOffset = parseWriteOffset(headers, body)
   const { contentLength, awsChunked, expectSha256, expectMd5, checksum } = body

@@ -409,6 +409,8 @@ export function createGatewayRuntime(
     ignoreAcls: config.ignoreAcls,
     corsOrigins: config.corsOrigins,
     dummyRoles: config.dummyRoles,
+    listMilliseconds: config.listMilliseconds,
+    optionalDigests: config.optionalDigests,
     countLimits: { maxBuckets: config.maxBuckets, maxOpenUploads: config.maxOpenUploads },
     signatureV2: config.signatureV2,
     plaintextTokens: config.plaintextTokens,

@@ -2,7 +2,6 @@
 import { TimeSlices } from '../../../../shared/time-slices.ts'
 import type { Caller, ListedBucket } from '../../../directory/contract.ts'
 import { canonicalIdOf } from '../../../access/index.ts'
-import { isoSeconds } from '../../../s3/dates.ts'
 import { accessDenied, invalidArgument } from '../../../s3/errors.ts'
 import { xmlAnswer } from '../../http/answer.ts'
 import { regionForClients } from '../../../../shared/s3/region.ts'
@@ -48,7 +47,7 @@ export const listBuckets: Operation = {
           'Owner',
           element('ID', canonicalIdOf(caller.tenantId)) + element('DisplayName', `tenant-${caller.tenantId}`),
         ) +
-          parent('Buckets', page.map(bucketXml).join('')) +
+          parent('Buckets', page.map((bucket) => bucketXml(call, bucket)).join('')) +
           element('ContinuationToken', next) +
           (prefix === '' ? '' : element('Prefix', prefix)),
       ),
@@ -87,10 +86,10 @@ async function visibleBuckets(
   return visible.slice(0, limit + 1)
 }
 
-const bucketXml = (bucket: ListedBucket): string =>
+const bucketXml = (call: Call, bucket: ListedBucket): string =>
   parent(
     'Bucket',
     element('Name', bucket.name) +
-      element('CreationDate', isoSeconds(bucket.createdMs)) +
+      element('CreationDate', call.listedTime(bucket.createdMs)) +
       element('BucketRegion', regionForClients(bucket.region)),
   )

@@ -1,6 +1,5 @@
 /** https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListParts.html */
 import { MAX_LIST_KEYS } from '../../../../shared/limits.ts'
-import { isoSeconds } from '../../../s3/dates.ts'
 import { xmlAnswer } from '../../http/answer.ts'
 import { algorithmName, checksumElement } from '../../request/checksum.ts'
 import { element, parent, s3Document } from '../../../s3/xml/writer.ts'
@@ -45,7 +44,7 @@ export const listParts: Operation = {
               parent(
                 'Part',
                 element('PartNumber', part.partNumber) +
-                  element('LastModified', isoSeconds(part.modifiedMs)) +
+                  element('LastModified', call.listedTime(part.modifiedMs)) +
                   element('ETag', quoted(part.etag)) +
                   element('Size', part.size) +
                   (part.checksum === null

@@ -3,7 +3,6 @@ import { isId128 } from '../../../../shared/ids.ts'
 import { MAX_LIST_KEYS } from '../../../../shared/limits.ts'
 import type { UploadRecord } from '../../../metadata/contract.ts'
 import { mapInSlices } from '../../../../shared/time-slices.ts'
-import { isoSeconds } from '../../../s3/dates.ts'
 import { invalidArgument } from '../../../s3/errors.ts'
 import { xmlAnswer } from '../../http/answer.ts'
 import { algorithmName } from '../../request/checksum.ts'
@@ -77,7 +76,7 @@ const uploadXml = (call: Call, upload: UploadRecord, encode: (text: string) => s
       initiatorXml(call, upload) +
       ownerXml(call) +
       element('StorageClass', upload.storageClass) +
-      element('Initiated', isoSeconds(upload.startedMs)) +
+      element('Initiated', call.listedTime(upload.startedMs)) +
       (upload.checksumAlgorithm === null
         ? ''
         : element('ChecksumAlgorithm', algorithmName(upload.checksumAlgorithm)) +

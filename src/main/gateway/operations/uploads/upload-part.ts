@@ -83,7 +83,7 @@ export const uploadPartCopy: Operation = {
         const work = call.store.uploadPartCopy(request).catch(hidingMissing(call, source.bucket, source.key))
         return answerWhenDone(
           call,
-          work.then((result) => copyDocument('CopyPartResult', source, result)),
+          work.then((result) => copyDocument(call, 'CopyPartResult', source, result)),
         )
       },
     }
