@@ -40,6 +40,7 @@ import { ObjectParts } from './objects/object-parts.ts'
 import { Objects } from './objects/objects.ts'
 import { PlacementGroups } from './storage/placement-groups.ts'
 import { Renames } from './objects/renames.ts'
+import { forgetRemovedReplicas } from './objects/removed-replicas.ts'
 import { Repairs } from './storage/repairs.ts'
 import { PartitionReports } from './region/partition-reports.ts'
 import { regionalStamps } from './region/restores.ts'
@@ -113,6 +114,7 @@ export function objectMetadata(options: MetadataOptions): ObjectMetadata & { con
       await ofRegion.partitionReports.tidy()
       await ofObjects.uploads.tidyAnswers()
       await renames.tidy()
+      await forgetRemovedReplicas(pools.background)
       await ofStorage.manifests.tidy()
       await imports.tidy()
       await ofRegion.leases.tidy()

@@ -2,6 +2,7 @@
  * The records of the regional database: objects, uploads, placement groups and pending work. This file has only types.
  * Other folders import them from contract.ts.
  */
+import type { SourceTimes } from './objects/replica-model.ts'
 import type { PartsBody } from './objects/upload-model.ts'
 import type { BlobId, BucketId, DriveId, NodeId, PgId, VersionId } from '../../shared/ids.ts'
 import type { ObjectAcl } from '../../shared/s3/acl.ts'
@@ -114,6 +115,8 @@ export interface ObjectRecord extends ObjectSettings {
    * destination. The field is absent until there is a result.
    */
   replication?: 'REPLICA' | ReplicationOutcomes
+  /** Written with a replica from MinIO. Reads leave it out, so no copy gets it. */
+  sourceTimes?: SourceTimes | undefined
   checksum: Checksum | null
   body: Body
 }

@@ -25,6 +25,7 @@ import type {
   ObjectMetadata,
   PartRecord,
   ReadRange,
+  ReplicaCompletion,
   Retention,
   StoredHeaders,
   UploadRecord,
@@ -33,9 +34,11 @@ import type {
   VersionToRemove,
   WriteCondition,
 } from '../metadata/contract.ts'
+import type { ReplicaName, ReplicaOperations } from './replica-contract.ts'
 import type { StagedBody } from './staged-body.ts'
 import type { ClassOperations } from './transition-contract.ts'
 
+export type * from './replica-contract.ts'
 export type * from './transition-contract.ts'
 
 /** The encryption that the client asks for. An SSE-C key has 32 bytes, and `keyMd5` is its MD5 in base64. */
@@ -86,15 +89,6 @@ export type Tags = Record<string, string>
 export interface ChangeRequest {
   /** Who makes the change, for notifications. */
   origin?: EventOrigin
-}
-
-/** The version id and the modification time that a replicated object has in its source bucket. */
-export interface ReplicaName {
-  /** The version id in the source bucket. If it is null and this bucket has versions, the replica gets a new id. */
-  versionId: VersionId | null
-  modifiedMs: number
-  /** Makes the replica the current version, even if another version has a later time. @default false */
-  isCurrent?: boolean
 }
 
 export interface PutObjectRequest extends ObjectAttributes, ChangeRequest {
@@ -331,6 +325,7 @@ export interface CreateUploadRequest extends ObjectAttributes {
   acl?: ObjectAcl
   /** The most unfinished uploads that the bucket may have. @default no limit */
   maxOpenUploads?: number
+  replica?: UploadRecord['replica']
   /** See `UploadRecord.initiator`. */
   initiator: string
   checksumAlgorithm: ChecksumAlgorithm | null
@@ -349,6 +344,7 @@ export interface CompleteUploadRequest extends ChangeRequest {
   checksumType?: ChecksumType | null
   /** The size that the client expects the object to have (x-amz-mp-object-size), or null if it sent none. */
   objectSize: number | null
+  replica?: ReplicaCompletion | undefined
   condition: WriteCondition
 }
 
@@ -363,7 +359,7 @@ export interface PartsPage {
  * one database. Use `of` to get the right store. Only `of`, `writeObject`, `createBucket` and the source of a copy
  * accept a bucket of any database.
  */
-export interface ObjectStore extends ClassOperations {
+export interface ObjectStore extends ClassOperations, ReplicaOperations {
   /** Returns the store of the database that has this bucket. Use it for all operations on the bucket's objects. */
   of(bucket: Bucket): ObjectStore
   /**
@@ -410,8 +406,6 @@ export interface ObjectStore extends ClassOperations {
     version?: VersionToRemove,
     origin?: EventOrigin,
   ): Promise<DeleteOutcome>
-  /** Adds a delete marker that replication has brought from another bucket. */
-  replicateMarker(bucketId: BucketId, key: string, marker: ReplicaName, origin: EventOrigin): Promise<void>
   /** Deletes several objects, and returns one result for each, in the order of `keys`. */
   deleteObjects(
     bucketId: BucketId,

@@ -17,7 +17,8 @@ import type {
   UploadPartResult,
 } from './contract.ts'
 import { newDataKey, openDataKey } from './encryption.ts'
-import { lockOf } from './object-lock.ts'
+import { lockOf, withDefaultRetention } from './object-lock.ts'
+import { repeatReplica } from './replica-place.ts'
 import type { Keyring } from '../secrets/keyring.ts'
 
 export interface MultipartOptions extends BodyWriterOptions {
@@ -34,7 +35,10 @@ export class MultipartUploads {
 
   async create(request: CreateUploadRequest): Promise<UploadRecord> {
     const { bucket, key, initiator, headers, userMetadata, tags = {}, acl, storageClass, checksumAlgorithm } = request
-    const lock = await lockOf(this.#options.metadata, bucket.id, request)
+    const { metadata } = this.#options
+    const { replica } = request
+    const asked = await lockOf(metadata, bucket.id, request)
+    const lock = replica === undefined ? asked : await withDefaultRetention(metadata, bucket.id, asked)
     const { encryption } = newDataKey(request.encryption, bucket, this.#options.keys)
     const upload: UploadRecord = {
       bucketId: bucket.id,
@@ -47,6 +51,7 @@ export class MultipartUploads {
       userMetadata,
       tags,
       ...(acl === undefined ? {} : { acl }),
+      ...(replica === undefined ? {} : { replica }),
       ...lock,
       checksumAlgorithm,
       checksumType:
@@ -148,9 +153,14 @@ export class MultipartUploads {
       })),
       condition: request.condition,
       origin: request.origin,
+      replica: request.replica,
       assemble: (upload, parts) => assembleParts(this.#options.native, request, upload, parts),
     })
-    const { repeated: _, ...result } = outcome
+    const { repeated: _, present, ...result } = outcome
+    if (present !== undefined) {
+      await repeatReplica(this.#options.metadata, present)
+      await this.#options.metadata.uploads.abort(request.bucket.id, request.key, request.uploadId)
+    }
     return result
   }
 }

@@ -2,7 +2,7 @@
 import type { Encryption, ObjectMetadata, ObjectRecord } from '../metadata/contract.ts'
 import { type BodyWriter, fullObject, type WrittenBody } from './body-writer.ts'
 import type { BodySink, PutObjectRequest, PutObjectResult, ReplicaName, VersionLock } from './contract.ts'
-import { placeOfReplica } from './replica-place.ts'
+import { keepsItsId, placeOfReplica, repeatReplica } from './replica-place.ts'
 
 export class ObjectSink implements BodySink<PutObjectResult> {
   readonly #metadata: ObjectMetadata
@@ -44,7 +44,7 @@ export class ObjectSink implements BodySink<PutObjectResult> {
   #commit(written: WrittenBody): Promise<PutObjectResult> {
     const { condition, replica, event, origin } = this.#request
     const record = this.#recordOf(written)
-    if (replica !== undefined && replica.versionId !== null) return this.#commitReplica(record, written, replica)
+    if (keepsItsId(replica)) return this.#commitReplica(record, written, replica)
     return this.#metadata.objects
       .put(record, condition, written.missing, event, origin)
       .then(({ versionId }) => resultOf(record, versionId))
@@ -52,7 +52,8 @@ export class ObjectSink implements BodySink<PutObjectResult> {
 
   async #commitReplica(record: ObjectRecord, written: WrittenBody, replica: ReplicaName): Promise<PutObjectResult> {
     const place = await placeOfReplica(this.#metadata, record.bucketId, record.key, replica)
-    await this.#metadata.objects.replicate(place, record, written.missing, this.#request.origin)
+    const isNew = await this.#metadata.objects.replicate(place, record, written.missing, this.#request.origin)
+    if (!isNew && replica.times !== undefined) await repeatReplica(this.#metadata, { ...record, times: replica.times })
     return resultOf(record, replica.versionId)
   }
 

@@ -59,7 +59,7 @@ import { ObjectSink } from './object-sink.ts'
 import { lockOf, UNLOCKED, withDefaultRetention } from './object-lock.ts'
 import { MultipartUploads, type MultipartOptions } from './multipart.ts'
 import { headObject, ObjectReader } from './reader.ts'
-import { placeOfReplica } from './replica-place.ts'
+import { keepsItsId, placeOfReplica } from './replica-place.ts'
 import type { RunningReads } from './running-reads.ts'
 import { stageBody, type StagedBody } from './staged-body.ts'
 import { transitionObject } from './transition.ts'
@@ -135,7 +135,7 @@ export class AnvilObjectStore implements ObjectStore {
     if ((condition.ifMatch ?? condition.ifNoneMatch) !== undefined)
       checkWriteCondition(condition, (await metadata.objects.head(bucket.id, key))?.etag ?? null)
     const asked = await lockOf(metadata, bucket.id, request)
-    const lock = request.replica?.versionId == null ? asked : await withDefaultRetention(metadata, bucket.id, asked)
+    const lock = keepsItsId(request.replica) ? await withDefaultRetention(metadata, bucket.id, asked) : asked
     if (writeOffset === undefined) return this.#putObject(request, lock)
     if (bucket.configuration.versioning !== undefined)
       throw new AnvilError(
@@ -253,9 +253,13 @@ export class AnvilObjectStore implements ObjectStore {
     return this.#options.metadata.objects.delete(...request)
   }
 
-  async replicateMarker(bucketId: BucketId, key: string, marker: ReplicaName, origin: EventOrigin): Promise<void> {
+  async replicateMarker(bucketId: BucketId, key: string, marker: ReplicaName, origin: EventOrigin): Promise<boolean> {
     const { metadata } = this.#options
-    await metadata.objects.replicate(await placeOfReplica(metadata, bucketId, key, marker), null, [], origin)
+    return metadata.objects.replicate(await placeOfReplica(metadata, bucketId, key, marker), null, [], origin)
+  }
+
+  updateReplica(update: Parameters<ObjectStore['updateReplica']>[0]): Promise<void> {
+    return this.#options.metadata.versions.updateReplica(update)
   }
 
   deleteObjects(...request: Parameters<ObjectStore['deleteObjects']>): ReturnType<ObjectStore['deleteObjects']> {

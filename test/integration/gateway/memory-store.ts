@@ -422,6 +422,10 @@ export class MemoryStore extends MemoryBodies implements ObjectStore {
     return withoutVersions()
   }
 
+  updateReplica(): Promise<never> {
+    return withoutVersions()
+  }
+
   setReplication({ id }: Bucket, replication: object | null): Promise<void> {
     return this.#directory.configureBucket(id, 'replication', replication === null ? null : JSON.stringify(replication))
   }

@@ -60,14 +60,12 @@ async function exchange(
 
 const versionsOf = async (bucketId: BucketId): Promise<string[]> => {
   const { entries } = await t.metadata.versions.list({ bucketId, prefix: '', delimiter: '', keyAfter: '', limit: 1000 })
-  return entries
-    .map((one) =>
-      one.kind === 'prefix' ? '' : `${one.key} ${one.versionId} ${one.kind} ${one.isLatest} ${one.modifiedMs}`,
-    )
-    .sort()
+  return entries.map((one) =>
+    one.kind === 'prefix' ? '' : `${one.key} ${one.versionId} ${one.kind} ${one.isLatest} ${one.modifiedMs}`,
+  )
 }
 
-test('both buckets have the same versions, and the same current version', async () => {
+test('both buckets have the same versions, in the same order', async () => {
   const [a, b] = [await versioned(), await versioned()]
   const pg = await t.group()
   const nodes = [t.metadata, await t.another()]

@@ -232,6 +232,7 @@ function writes(
     setObjectTags: (name, tags) => withObject(name.key, () => inner.setObjectTags(name, tags)),
     setObjectAcl: (name, acl) => withObject(name.key, () => inner.setObjectAcl(name, acl)),
     setRetention: (name, retention, bypass) => withObject(name.key, () => inner.setRetention(name, retention, bypass)),
+    updateReplica: (update) => withObject(update.key, () => inner.updateReplica(update)),
     setLegalHold: (name, legalHold) => withObject(name.key, () => inner.setLegalHold(name, legalHold)),
   }
 }

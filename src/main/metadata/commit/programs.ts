@@ -28,6 +28,7 @@ const WITH_VERSIONS = [
   'adoptVersion',
   'adoptOnlyVersion',
   'replicate',
+  'removeReplica',
   'markExpired',
   'removeExpired',
 ] as const

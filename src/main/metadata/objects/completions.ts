@@ -7,7 +7,7 @@ import { AnvilError } from '../../../shared/errors.ts'
 import type { VersionId } from '../../../shared/ids.ts'
 import type { Session } from '../../postgres/session.ts'
 import { isRefused, OUTCOME } from '../commit/outcome.ts'
-import { putProgram, type Program, type Submitter } from '../commit/submitter.ts'
+import { putProgram, type ObjectWrite, type Program, type Submitter } from '../commit/submitter.ts'
 import type { Lane } from '../commit/transaction.ts'
 import type { CompleteOutcome, CompleteRequest, ObjectRecord, PartRecord, UploadRecord } from '../contract.ts'
 import { lockPresentBucket } from './buckets.ts'
@@ -63,16 +63,55 @@ export class Completions {
     const record = objectOfUpload(request, upload, listed)
     checkRecord(record)
     const details = JSON.stringify({ revision, encryption: encryptionColumn(upload.encryption), ...placesOf(listed) })
-    const { code, versionId } = await this.#submitter.write(
-      { record, event: 'complete', origin, missing: null, bodyFrom: 'upload', upload: { id: uploadId, details } },
-      (hasVersions) => programOf(request, hasVersions),
-    )
+    const write: ObjectWrite = {
+      record,
+      event: 'complete',
+      origin,
+      missing: null,
+      bodyFrom: 'upload',
+      upload: { id: uploadId, details },
+    }
+    if (upload.replica !== undefined || request.replica !== undefined) return this.#replicate(write, upload, request)
+    const { code, versionId } = await this.#submitter.write(write, (hasVersions) => programOf(request, hasVersions))
     if (code === OUTCOME.CHANGED) return null
     if (isRefused(code)) throw refusal(code, request.condition)
-    const { etag, checksum, size, encryption, tags } = record
-    return { etag, checksum, size, versionId, encryption, tags, repeated: false }
+    return outcomeOf({ ...record, versionId })
+  }
+
+  /** Commits the object with the id, the time and the ETag that it has in MinIO. */
+  async #replicate(
+    write: ObjectWrite,
+    { bucketId, key, replica: begun }: UploadRecord,
+    { replica }: CompleteRequest,
+  ): Promise<CompleteOutcome | null> {
+    if (begun === undefined || replica === undefined)
+      throw new AnvilError('InvalidRequest', 'Only replication can complete an upload that replication has begun.')
+    const { versionId } = begun
+    const times = { ...begun.times, nanos: replica.nanos }
+    const record = { ...write.record, versionId, etag: replica.etag || write.record.etag, sourceTimes: times }
+    const condition = String(replica.modifiedMs)
+    const { code } = await this.#submitter.submit(
+      bucketId,
+      (hasVersions) =>
+        hasVersions ? { ...write, program: 'replicate', condition, bucketId, key, record, versionId } : null,
+      true,
+    )
+    if (code === OUTCOME.CHANGED) return null
+    if (code === OUTCOME.PRECONDITION_FAILED) return { ...outcomeOf(record), present: { ...record, times } }
+    if (isRefused(code)) throw refusal(code, {})
+    return outcomeOf(record)
   }
 }
+
+const outcomeOf = ({ etag, checksum, size, versionId, encryption, tags }: ObjectRecord): CompleteOutcome => ({
+  etag,
+  checksum,
+  size,
+  versionId,
+  encryption,
+  tags,
+  repeated: false,
+})
 
 const programOf = ({ adoptedMs, condition }: CompleteRequest, hasVersions: boolean): Program =>
   adoptedMs === undefined

@@ -36,6 +36,7 @@ import type {
   VersionToRemove,
   WriteCondition,
 } from '../model.ts'
+import type { ReplicaUpdate, SourceTimes } from './replica-model.ts'
 
 /** The current version of each key. */
 export interface ObjectTable {
@@ -61,16 +62,17 @@ export interface ObjectTable {
     origin?: EventOrigin,
   ): Promise<PutOutcome>
   /**
-   * Adds a version that another Anvil has sent. The version keeps its id and its time. If the key has a newer version,
-   * the newer one stays current. Does nothing if the version is here already. The bucket must have versions.
+   * Adds a version that another Anvil or MinIO has sent. The version keeps its id, and its time decides its place among
+   * the versions of the key. The bucket must have versions.
    * @param record null for a delete marker
+   * @returns false if nothing was added, because the version is here already or replication has removed it
    */
   replicate(
-    name: AdoptedName,
+    name: AdoptedName & { times?: SourceTimes | undefined },
     record: ObjectRecord | null,
     missing: MissingShard[],
     origin?: EventOrigin,
-  ): Promise<void>
+  ): Promise<boolean>
   /**
    * Copies an object within its bucket without copying bytes: the new row adds a reference to the source's blob or
    * manifest (rule `live-references`). `record.body` is the source's body as it was read.
@@ -172,6 +174,12 @@ export interface VersionTable {
     versionId: VersionId | null | undefined,
     legalHold: boolean,
   ): Promise<VersionId | null>
+  /**
+   * Gives a version the tags and the lock that it has in MinIO, unless they are older than those that it has got before.
+   * @throws AnvilError ObjectLocked (the retention would be weaker; the other settings are changed), NoSuchVersion,
+   * IsDeleteMarker, InvalidRequest (another ETag, or the bucket has no Object Lock)
+   */
+  updateReplica(update: ReplicaUpdate): Promise<void>
 }
 
 /** The multipart uploads that are in progress. */

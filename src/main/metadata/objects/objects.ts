@@ -11,10 +11,12 @@ import type {
   MissingShard,
   ObjectRecord,
   PutOutcome,
+  SourceTimes,
   VersionToRemove,
   WriteCondition,
 } from '../contract.ts'
 import { checkKey, checkText, isStorable } from './keys.ts'
+import { markerAttributesColumn } from './records.ts'
 import type { Mutation } from '../commit/mutation.ts'
 import { isRefused, OUTCOME } from '../commit/outcome.ts'
 import type { Pool } from '../../postgres/pool.ts'
@@ -75,11 +77,11 @@ export class Objects {
   }
 
   async replicate(
-    { bucketId, key, modifiedMs, versionId }: AdoptedName,
+    { bucketId, key, modifiedMs, versionId, times }: AdoptedName & { times?: SourceTimes | undefined },
     record: ObjectRecord | null,
     missing: MissingShard[],
     origin?: EventOrigin,
-  ): Promise<void> {
+  ): Promise<boolean> {
     checkKey(key)
     if (record !== null) checkRecord(record)
     const { code } = await this.#submitter.submit(
@@ -94,15 +96,16 @@ export class Objects {
               origin,
               bucketId,
               key,
-              record,
+              record: record === null ? null : { ...record, sourceTimes: times },
+              ...(record === null ? { columns: { attributes: markerAttributesColumn(times) } } : {}),
               versionId,
               missing: missingMask(missing),
             },
       true,
     )
-    // The bucket already has this version, so there is nothing to do.
-    if (code === OUTCOME.PRECONDITION_FAILED) return
+    if (code === OUTCOME.PRECONDITION_FAILED) return false
     if (isRefused(code)) throw refusal(code, {})
+    return true
   }
 
   async delete(
@@ -132,10 +135,7 @@ export class Objects {
                 ? { program: 'delete', condition: condition.ifMatch ?? null }
                 : version === undefined
                   ? versionProgram(condition, 'markDeleted')
-                  : {
-                      program: version.bypassGovernance ? 'removeGovernedVersion' : 'removeVersion',
-                      condition: condition.ifMatch ?? null,
-                    }),
+                  : { program: removalProgram(version, origin), condition: condition.ifMatch ?? null }),
               event: hasVersions && version === undefined ? 'deleteMarker' : 'delete',
               origin,
               bucketId,
@@ -234,6 +234,9 @@ export class Objects {
     )
   }
 }
+
+const removalProgram = ({ bypassGovernance }: VersionToRemove, origin?: EventOrigin): Mutation['program'] =>
+  origin?.isReplica === true ? 'removeReplica' : bypassGovernance ? 'removeGovernedVersion' : 'removeVersion'
 
 /** The maximum number of attempts for a conditional delete whose object keeps changing. */
 const MAX_DELETE_ATTEMPTS = 10

@@ -11,6 +11,7 @@ import type {
   ObjectRecord,
   PartRecord,
   Retention,
+  SourceTimes,
   StoredHeaders,
   UploadRecord,
 } from '../contract.ts'
@@ -51,6 +52,7 @@ interface Attributes {
   e?: Encryption
   a?: ObjectAcl
   p?: NonNullable<ObjectRecord['replication']>
+  m?: SourceTimes
   /**
    * Only uploads use `c`, `t`, `r` and `l`: the checksum, tags, retention and legal hold from CreateMultipartUpload.
    */
@@ -58,6 +60,8 @@ interface Attributes {
   t?: Record<string, string>
   r?: Retention
   l?: true
+  /** Only for the upload of a replica. */
+  v?: NonNullable<UploadRecord['replica']>
 }
 
 function isEmpty(object: object): boolean {
@@ -65,20 +69,26 @@ function isEmpty(object: object): boolean {
   return true
 }
 
-type WithAttributes = Pick<ObjectRecord, 'headers' | 'userMetadata' | 'encryption' | 'acl' | 'replication'>
+type WithAttributes = Pick<
+  ObjectRecord,
+  'headers' | 'userMetadata' | 'encryption' | 'acl' | 'replication' | 'sourceTimes'
+>
 
-function attributes({ headers, userMetadata, encryption, acl, replication }: WithAttributes): Attributes {
+function attributes({ headers, userMetadata, encryption, acl, replication, sourceTimes }: WithAttributes): Attributes {
   const attributes: Attributes = {}
   if (!isEmpty(headers)) attributes.h = headers
   if (!isEmpty(userMetadata)) attributes.u = userMetadata
   if (encryption.kind !== 'none') attributes.e = encryption
   if (acl !== undefined) attributes.a = acl
   if (replication !== undefined) attributes.p = replication
+  if (sourceTimes !== undefined) attributes.m = sourceTimes
   return attributes
 }
 
 const jsonColumn = (value: object): string | null => (isEmpty(value) ? null : JSON.stringify(value))
 export const attributesColumn = (record: WithAttributes): string | null => jsonColumn(attributes(record))
+export const markerAttributesColumn = (m: SourceTimes | undefined): string | null =>
+  m === undefined ? null : JSON.stringify({ m } satisfies Attributes)
 export const tagsColumn = (tags: Record<string, string>): string | null => jsonColumn(tags)
 export const tagsOf = (column: string | null): Record<string, string> =>
   column === null ? {} : (JSON.parse(column) as Record<string, string>)
@@ -173,12 +183,13 @@ export function uploadAttributesColumn(upload: UploadRecord): string | null {
   if (!isEmpty(upload.tags)) all.t = upload.tags
   if (upload.retention !== null) all.r = upload.retention
   if (upload.legalHold) all.l = true
+  if (upload.replica !== undefined) all.v = upload.replica
   return jsonColumn(all)
 }
 
 export function uploadOf(bucketId: BucketId, row: UploadRow): UploadRecord {
   const [uploadId, key, initiator, startedMs, storageClass, attributes] = row
-  const { h, u, e, a, c, t, r, l } = attributesOf(attributes)
+  const { h, u, e, a, c, t, r, l, v } = attributesOf(attributes)
   return {
     bucketId,
     uploadId: uploadId as UploadId,
@@ -192,6 +203,7 @@ export function uploadOf(bucketId: BucketId, row: UploadRow): UploadRecord {
     retention: r ?? null,
     legalHold: l ?? false,
     ...(a === undefined ? {} : { acl: a }),
+    ...(v === undefined ? {} : { replica: v }),
     checksumAlgorithm: c?.algorithm ?? null,
     checksumType: c?.type ?? null,
     encryption: e ?? NOT_ENCRYPTED,

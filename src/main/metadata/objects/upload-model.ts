@@ -3,6 +3,7 @@ import type { ChecksumAlgorithm, ChecksumType } from '../../../shared/s3/checksu
 import type { BucketId, UploadId, VersionId } from '../../../shared/ids.ts'
 import type { EventOrigin } from '../features/event-model.ts'
 import type { Body, Checksum, Encryption, MissingShard, ObjectSettings, WriteCondition } from '../model.ts'
+import type { ReplicaCompletion, ReplicaUpdate, SourceTimes } from './replica-model.ts'
 
 export interface UploadRecord extends ObjectSettings {
   uploadId: UploadId
@@ -15,6 +16,8 @@ export interface UploadRecord extends ObjectSettings {
   /** The checksum algorithm and type that the client asked for in CreateMultipartUpload. */
   checksumAlgorithm: ChecksumAlgorithm | null
   checksumType: ChecksumType | null
+  /** Set if MinIO's replication sends a version in parts. */
+  replica?: { versionId: VersionId | null; times: SourceTimes }
 }
 
 export interface PartRecord {
@@ -67,6 +70,8 @@ export interface CompleteRequest {
    * imported (settled), and fails if the key already has that mark.
    */
   adoptedMs?: number
+  /** Must be set if the upload has `replica`, and only then. */
+  replica?: ReplicaCompletion | undefined
   origin?: EventOrigin
   /**
    * Checks the sizes and checksums of the parts, and computes the object's size, ETag and checksum. It gets the stored
@@ -90,6 +95,11 @@ export interface CompleteOutcome {
   tags: Record<string, string> | null
   /** True if the upload was completed before, and this is the saved response. Responses are kept for 24 hours. */
   repeated: boolean
+  /**
+   * Set if the upload is of a replica that is here already, or that replication has removed. The upload is then still
+   * open, and this is what it says of the version.
+   */
+  present?: ReplicaUpdate
 }
 
 export interface AppendRequest {

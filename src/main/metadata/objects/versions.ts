@@ -12,6 +12,7 @@ import type {
   DeleteMarker,
   ObjectHead,
   ObjectRecord,
+  ReplicaUpdate,
   Retention,
   VersionListRequest,
   VersionName,
@@ -24,6 +25,7 @@ import { refusal } from './objects.ts'
 import { isRefused, OUTCOME } from '../commit/outcome.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { tagsColumn } from './records.ts'
+import { applyUpdate } from './replica-updates.ts'
 import { NOW_MS } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'
 import type { Submitter } from '../commit/submitter.ts'
@@ -192,6 +194,19 @@ export class Versions implements VersionTable {
       assignments: 'legal_hold = hold',
       lock: 'true',
     })
+  }
+
+  async updateReplica(update: ReplicaUpdate): Promise<void> {
+    const { bucketId, key, versionId, retention, legalHold } = update
+    if (!isStorable(key)) throw noSuchVersion(key, versionId)
+    const isComplete = await this.#transactions.run(async (session) => {
+      const { objectLock } = await lockBucket(session, bucketId)
+      if (!objectLock && (retention !== null || legalHold))
+        throw new AnvilError('InvalidRequest', 'Bucket is missing Object Lock Configuration')
+      await session.query(LOCK_KEY, [bucketId, key], 'lock-versions')
+      return applyUpdate(session, update, (await findVersion(session, bucketId, key, versionId)).sequence)
+    })
+    if (!isComplete) throw refusal(OUTCOME.LOCKED, {})
   }
 
   /** Changes a version's row, but not its content. Waits for writers that hold the row's lock. */

@@ -12,6 +12,7 @@ export type MovedTable =
   | 'uploads'
   | 'completed_uploads'
   | 'renames'
+  | 'removed_replicas'
 
 export interface BucketPage {
   table: MovedTable

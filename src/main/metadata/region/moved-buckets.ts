@@ -20,7 +20,7 @@ const REQUESTS = {
   // A successful write needs no check for a move: it held the bucket's lock, so this database owned the bucket.
   writes: {
     objects: ['put', 'replicate', 'putReference', 'copyOntoItself', 'delete', 'rename', 'append'],
-    versions: ['setTags', 'setAcl', 'setReplication', 'setRetention', 'setLegalHold'],
+    versions: ['setTags', 'setAcl', 'setReplication', 'setRetention', 'setLegalHold', 'updateReplica'],
     uploads: ['create', 'putPart', 'complete', 'abort'],
     buckets: ['setVersioning', 'setObjectLock', 'beginDelete'],
   },

@@ -13,6 +13,7 @@ export const TABLES: Readonly<Record<MovedTable, Readonly<Record<string, string>
   uploads: { upload_id: 'uuid' },
   completed_uploads: { upload_id: 'uuid' },
   renames: { token: 'text' },
+  removed_replicas: { version_id: 'uuid', key: 'text' },
 }
 /**
  * The column that identifies a row of `blobs` within its bucket. Blobs are not in TABLES, because a move copies them

@@ -81,8 +81,8 @@ export const TABLES: Record<Side, readonly string[]> = {
  * - `*_stamps`, `*restore_state`: a load begins a new epoch, in which the drives get new stamps.
  * - `database_verdict`, `standby_views`, `timeline_witnesses`: they are about the failovers of one server.
  * - `*mirror_roster`, `*mirror_receivers`: they describe the metadata mirror of one server.
- * - `invitations`: they expire soon.
  * - `upload_counts`: triggers count the uploads while they are loaded.
+ * - `invitations`, `removed_replicas`: they expire soon.
  * - `pending_imports`: it is a view.
  */
 export const LEFT_OUT: Record<Side, readonly string[]> = {
@@ -108,6 +108,7 @@ export const LEFT_OUT: Record<Side, readonly string[]> = {
     'mirror_receivers',
     'invitations',
     'upload_counts',
+    'removed_replicas',
   ],
   global: [
     'anvil_migrations',

@@ -135,6 +135,8 @@ CASE program
   WHEN 'adoptOnlyVersion' THEN
     {{lock_keys}} {{refuse_used_keys}} {{claim_keys}} {{put_versions}} {{keep_imported_times}}
   WHEN 'replicate' THEN {{lock_keys}} {{raise_imported}} {{add_replicas}} {{events_of_replicas}}
+  WHEN 'removeReplica' THEN
+    {{lock_keys}} {{note_removals}} {{remove_versions}} {{events_of_removed_versions}} {{promote_versions}}
   -- Deletions by lifecycle rules, in buckets with versions.
   WHEN 'markExpired' THEN {{lock_keys}} {{refuse_changed_objects}} {{mark_deleted}} {{events_of_markers}}
   WHEN 'removeExpired' THEN

@@ -110,8 +110,14 @@ FOREACH completed IN ARRAY stage LOOP
     INSERT INTO completed_uploads (
       bucket_id, upload_id, completed_ms, size, key, etag, checksum, encryption, version_id
     )
-    SELECT bucket_id, content_id, {{NOW_MS}}, size, key, etag, checksum, completed.details ->> 'encryption', version_id
-    FROM objects WHERE bucket_id = completed.bucket_id AND key = completed.key
+    VALUES (
+      completed.bucket_id, completed.upload_id, {{NOW_MS}}, completed.size, completed.key, completed.etag,
+      completed.checksum, completed.details ->> 'encryption',
+      -- A replica keeps its id, and need not be the current version.
+      CASE WHEN program = 'replicate' THEN completed.version_id ELSE (
+        SELECT version_id FROM objects WHERE bucket_id = completed.bucket_id AND key = completed.key
+      ) END
+    )
   )
   SELECT lost || ARRAY(SELECT ROW(bucket_id, blob_id, body)::pg_temp.lost FROM unlisted) INTO lost;
 END LOOP;
