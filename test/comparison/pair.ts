@@ -31,6 +31,7 @@ export interface Server {
 
 export interface Pair extends AsyncDisposable {
   node: NodeProcess
+  minio: Server & { log(): string }
   /** Makes the same calls to both servers, and returns the results of MinIO and of Anvil. */
   both<T>(calls: (server: Server) => Promise<T>): Promise<[T, T]>
 }
@@ -69,7 +70,12 @@ export async function startPair(settings: Record<string, string> = {}): Promise<
     await stop()
     throw error
   }
-  return { node, both: (calls) => Promise.all([calls(theirs), calls(ours)]), [Symbol.asyncDispose]: stop }
+  return {
+    node,
+    minio: { ...theirs, log: () => minio.printed },
+    both: (calls) => Promise.all([calls(theirs), calls(ours)]),
+    [Symbol.asyncDispose]: stop,
+  }
 }
 
 /** The environment in which `mc` has the alias `s` for the root user, and one for each of `users`. */

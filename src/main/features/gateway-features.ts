@@ -16,6 +16,7 @@ import { listeningOperations } from './listening/operations.ts'
 import { deleteBucketLifecycle, getBucketLifecycle, putBucketLifecycle } from './lifecycle/operations.ts'
 import { minioAdmin } from './minio-admin/index.ts'
 import type { RegionFigures } from './minio-admin/call.ts'
+import { replicaOperations } from './minio-replicas/operations.ts'
 import { createHub } from './models/hub.ts'
 import { getBucketLogging, putBucketLogging } from './access-logs/operations.ts'
 import { getBucketNotification, putBucketNotification } from './notifications/operations.ts'
@@ -64,7 +65,7 @@ export function gatewayFeatures({
 }: FeatureOptions = {}): GatewayFeatures {
   const listeners = new Listeners()
   return {
-    operations: [...featureOperations, putObjectExtract, ...listeningOperations(listeners)],
+    operations: [...featureOperations, putObjectExtract, ...replicaOperations, ...listeningOperations(listeners)],
     drain: () => listeners.close(),
     websites: { visit: visitWebsite, errorPage },
     hub: createHub(),

@@ -135,6 +135,14 @@ export const MINIO_OPERATIONS = {
   ListenNotification: 'GET /?events=*',
   ListenBucketNotification: 'GET /bucket?events=*',
   PutObjectExtract: 'PUT /bucket/key x-amz-meta-snowball-auto-extract=true',
+  // The requests of MinIO's replication. A copy fits the first two lines, and a delete marker both lines with DELETE.
+  UpdateReplica: 'PUT /bucket/key?versionId=* x-amz-copy-source',
+  PutReplica: 'PUT /bucket/key?versionId=* x-minio-source-replication-request',
+  CreateReplicaUpload: 'POST /bucket/key?uploads&versionId=* x-minio-source-replication-request',
+  CompleteReplicaUpload: 'POST /bucket/key?uploadId x-minio-source-replication-request',
+  PutReplicaMarker: 'DELETE /bucket/key x-minio-source-deletemarker=true',
+  DeleteReplica: 'DELETE /bucket/key x-minio-source-replication-request',
+  HeadReplica: 'HEAD /bucket/key?versionId=* x-minio-source-proxy-request',
 } as const
 
 /**

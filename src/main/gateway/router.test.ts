@@ -79,6 +79,18 @@ test("MinIO's operations take only requests that are no special operation of S3"
   assert.equal(answerTo('PUT /bucket/key?partNumber=1&uploadId=1', extract('true')), 'UploadPart')
 })
 
+test("the requests of MinIO's replication have operations of their own", () => {
+  const answerWith = (request: string, ...names: string[]): string =>
+    answerTo(request, RequestHeaders.of([...names, 'x-minio-source-replication-request'].map((name) => [name, 'true'])))
+  assert.equal(answerWith('PUT /bucket/key?versionId=null'), 'PutReplica')
+  assert.equal(answerWith('PUT /bucket/key?versionId=null', 'x-amz-meta-snowball-auto-extract'), 'PutReplica')
+  assert.equal(answerWith('PUT /bucket/key?versionId=null', 'x-amz-copy-source'), 'UpdateReplica')
+  assert.equal(answerWith('DELETE /bucket/key?versionId=null', 'x-minio-source-deletemarker'), 'PutReplicaMarker')
+  assert.equal(answerWith('DELETE /bucket/key?versionId=null'), 'DeleteReplica')
+  assert.equal(answerWith('PUT /bucket/key'), 'PutObject')
+  assert.equal(answerWith('PUT /bucket/key?partNumber=1&uploadId=1'), 'UploadPart')
+})
+
 test('a table in which two operations answer the same request is refused', () => {
   const make = (catalogue: Record<string, string>) => () => new Router([], catalogue)
   assert.throws(make({ A: 'PUT /bucket?x', B: 'PUT /bucket?x' }), /can be the same request/)

@@ -2,7 +2,7 @@
 import { MAX_LOGGED_HEADER_CHARS, MAX_LOGGED_URI_CHARS } from '../../../shared/limits.ts'
 import { withoutUrlSecrets } from '../../../shared/s3/url-secrets.ts'
 import { canonicalIdOf, principalOf } from '../../access/index.ts'
-import { S3_OPERATIONS, type S3OperationName } from '../../gateway/catalogue.ts'
+import { MINIO_OPERATIONS, S3_OPERATIONS } from '../../gateway/catalogue.ts'
 import type { EndedRequest, LoggedAccess } from '../../gateway/features.ts'
 import type { RequestHead } from '../../gateway/http/exchange.ts'
 import { uriEncodePath } from '../../s3/percent.ts'
@@ -27,8 +27,9 @@ export interface LoggedRequest extends Omit<LoggedAccess, 'error'> {
 }
 
 const NONE = '-'
+const REQUESTS: Readonly<Record<string, string | undefined>> = { ...S3_OPERATIONS, ...MINIO_OPERATIONS }
 /** The operations whose bodies are objects or parts. */
-const WRITES: ReadonlySet<string> = new Set(['PutObject', 'PutObjectExtract', 'UploadPart'])
+const WRITES: ReadonlySet<string> = new Set(['PutObject', 'PutObjectExtract', 'PutReplica', 'UploadPart'])
 
 /**
  * Collects the fields of one log line. A request can have several lines: DeleteObjects, for example, logs one for each
@@ -176,7 +177,7 @@ const RESOURCES: Readonly<Record<string, string>> = {
  */
 function operationText(name: string, method: string, key: string): string {
   if (name === 'WebsiteVisit') return `WEBSITE.${method}.OBJECT`
-  const request = S3_OPERATIONS[name as S3OperationName] as string | undefined
+  const request = REQUESTS[name]
   const ofKey = key !== '' || name === 'PostObject'
   const subResource = /\?([\w-]+)(?!=|[\w-])/.exec(request ?? '')?.[1]
   const resource =

@@ -18,10 +18,14 @@ export interface NewObject {
   settings: Settings
 }
 
-/** Parses the attributes of the object that the request writes. @throws S3Error if a header is invalid */
-export function parseNewObject(call: Call, tags: Tags): NewObject {
+/**
+ * Parses the attributes of the object that the request writes.
+ * @param nowMs a retention must end after this time
+ * @throws S3Error if a header is invalid
+ */
+export function parseNewObject(call: Call, tags: Tags, nowMs = call.now()): NewObject {
   const { headers } = call
-  const lock = parseVersionLock(headers, call.now())
+  const lock = parseVersionLock(headers, nowMs)
   const attributes = parseAttributes(headers, call.bucket.configuration.storageClass)
   const { acl, setting } = aclToWrite(call)
   const encryption = parseEncryption(call.head)

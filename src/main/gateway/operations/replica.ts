@@ -13,7 +13,7 @@ import type { Call } from './operation.ts'
  * How far the time of a replica may be ahead of this node's clock. A replica with a time far in the future would stay
  * the newest version.
  */
-const MAX_AHEAD_MS = DAY_MS
+export const MAX_AHEAD_MS = DAY_MS
 /**
  * The headers of conditional writes and appends. A request that sends a replica must not have them. Only its timestamp
  * decides whether a replica becomes the current version, so these headers would be silently ignored.
@@ -34,16 +34,11 @@ const CONDITIONS = [
 export function replicaOf(call: Call): PutObjectRequest['replica'] {
   const text = call.headers.get(REPLICA_HEADER)
   if (text === undefined) return undefined
-  const condition = CONDITIONS.find((name) => call.headers.has(name))
-  if (condition !== undefined) throw invalidRequest(`A replica cannot have the header ${condition}.`)
+  refuseConditions(call)
   const given = new URLSearchParams(text)
   const [modified, etag] = [given.get('modified') ?? '', given.get('etag') ?? '']
   const versionId = parseVersionId(given.get('version') ?? 'null')!
-  if (
-    !/^\d{1,15}$/.test(modified) ||
-    Number(modified) > call.now() + MAX_AHEAD_MS ||
-    !/^([\da-f]{32,64}(-\d{1,5})?)?$/.test(etag)
-  ) {
+  if (!/^\d{1,15}$/.test(modified) || Number(modified) > call.now() + MAX_AHEAD_MS || !isReplicaEtag(etag)) {
     throw invalidArgument('The description of the replica is invalid', REPLICA_HEADER, text)
   }
   return {
@@ -53,3 +48,12 @@ export function replicaOf(call: Call): PutObjectRequest['replica'] {
     isCurrent: given.get('current') === 'true',
   }
 }
+
+/** @throws S3Error InvalidRequest if the request has a header of CONDITIONS */
+export function refuseConditions({ headers }: Call): void {
+  const condition = CONDITIONS.find((name) => headers.has(name))
+  if (condition !== undefined) throw invalidRequest(`A replica cannot have the header ${condition}.`)
+}
+
+/** Whether a replica may keep this ETag. With an empty one, it gets the ETag of its bytes. */
+export const isReplicaEtag = (etag: string): boolean => /^([\da-f]{32,64}(-\d{1,5})?)?$/.test(etag)

@@ -20,46 +20,51 @@ import { changeOrigin, replicaOrigin } from '../event-origin.ts'
 import { answerWhenDone, type LateResult } from '../late-answer.ts'
 import { newExpirationHeader, newVersionHeader, quoted, urlOf } from '../object-answer.ts'
 import { isMinioClient } from '../../request/minio-client.ts'
-import type { Call, Operation } from '../operation.ts'
+import type { Call, Operation, Plan } from '../operation.ts'
 import { replicaOf } from '../replica.ts'
 
 export const completeUpload: Operation = {
   name: 'CompleteMultipartUpload',
   adds: 'object',
   access: 's3:PutObject',
-  plan(call) {
-    const { bucket, key } = call
-    const condition = parseWriteCondition(call.headers)
-    const isReplica = replicaOf(call) !== undefined
-    return {
-      does: { condition, createsObject: true, isReplica, inherited: settingsOfUpload(call) },
-      async run() {
-        const uploadId = uploadIdOf(call)
-        const checksumType = parseChecksumType(call.headers)
-        const checksum = wholeChecksum(call, checksumType)
-        const objectSize = announcedSize(call)
-        const parts = await parseParts(await documentOf(call))
-        const origin = isReplica ? replicaOrigin(call) : changeOrigin(call)
-        const work = call.store.completeUpload({
-          bucket,
-          key,
-          uploadId,
-          parts,
-          checksum,
-          checksumType,
-          objectSize,
-          condition,
-          origin,
-        })
-        // minio-java fails on a checksum that it has not asked for.
-        const hidesChecksum = isMinioClient(call.headers) && checksum === null && parts[0]!.checksum === undefined
-        return answerWhenDone(
-          call,
-          work.then((result) => completeDocument(call, hidesChecksum ? { ...result, checksum: null } : result)),
-        )
-      },
-    }
-  },
+  plan: (call) => planCompletion(call),
+}
+
+/** @param replica set if MinIO's replication completes the upload */
+export function planCompletion(call: Call, replica?: CompleteUploadRequest['replica']): Plan {
+  const { bucket, key } = call
+  const condition = parseWriteCondition(call.headers)
+  const isReplica = (replica ?? replicaOf(call)) !== undefined
+  return {
+    does: { condition, createsObject: true, isReplica, inherited: settingsOfUpload(call) },
+    async run() {
+      const uploadId = uploadIdOf(call)
+      // MinIO calls some checksums composite that are not.
+      const checksumType = replica === undefined ? parseChecksumType(call.headers) : null
+      const checksum = wholeChecksum(call, checksumType)
+      const objectSize = announcedSize(call)
+      const parts = await parseParts(await documentOf(call))
+      const origin = isReplica ? replicaOrigin(call) : changeOrigin(call)
+      const work = call.store.completeUpload({
+        bucket,
+        key,
+        uploadId,
+        parts,
+        checksum,
+        checksumType,
+        objectSize,
+        condition,
+        origin,
+        replica,
+      })
+      // minio-java fails on a checksum that it has not asked for.
+      const hidesChecksum = isMinioClient(call.headers) && checksum === null && parts[0]!.checksum === undefined
+      return answerWhenDone(
+        call,
+        work.then((result) => completeDocument(call, hidesChecksum ? { ...result, checksum: null } : result)),
+      )
+    },
+  }
 }
 
 /** Reads the list of parts. In this request, x-amz-checksum-* is the checksum of the object, not of the XML body. */

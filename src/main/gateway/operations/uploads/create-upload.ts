@@ -33,12 +33,12 @@ export const createUpload: Operation = {
     const { maxOpenUploads } = call.countLimits
     return {
       does: { ...settings, createsObject: false },
-      run: async () => answerTo(call, await call.store.createUpload({ ...request, maxOpenUploads })),
+      run: async () => uploadAnswer(call, await call.store.createUpload({ ...request, maxOpenUploads })),
     }
   },
 }
 
-const answerTo = ({ bucketName, key }: Call, upload: UploadRecord): Answer =>
+export const uploadAnswer = ({ bucketName, key }: Call, upload: UploadRecord): Answer =>
   xmlAnswer(
     s3Document(
       'InitiateMultipartUploadResult',
