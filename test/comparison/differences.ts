@@ -180,7 +180,7 @@ export const SECTIONS: Record<string, Difference[]> = {
         /(select_?object_?content|mc sql|restoreObject|PutObjectFanOut|prompt_?object|Annotations?|UpdateObjectEncryption).*: \w+ ≠ (NotImplemented|MethodNotAllowed)$|--zip .*: success ≠ (NotImplemented|failure)$/i,
     },
     {
-      topic: "MinIO's inventories and QoS, and the metrics, check and resync of replication",
+      topic: "MinIO's inventories and QoS, and the metrics, check and resync of a replication from Anvil",
       minio: 'work, some only in the paid edition',
       anvil: '501',
       why: 'Anvil has [inventories](inventories.md) and [replication](replication.md) as AWS has them',
@@ -209,7 +209,8 @@ export const SECTIONS: Record<string, Difference[]> = {
       minio: 'InvalidRequest',
       anvil: 'AccessDenied',
       why: 'as on AWS',
-      seenAs: /(retained|shorter).*InvalidRequest"? ≠ "?AccessDenied/i,
+      seenAs:
+        /(retained|shorter|boto3 (delete_object|put_object_retention): lock-).*InvalidRequest"? ≠ "?AccessDenied/i,
     },
     {
       topic: 'deleting a replication that is not there',
@@ -226,7 +227,7 @@ export const SECTIONS: Record<string, Difference[]> = {
       seenAs: /AbortMultipartUpload: completed: success ≠ NoSuchUpload$/i,
     },
     {
-      topic: 'checksums, the region of a bucket, the class of an upload, the version `null` of a deletion',
+      topic: 'checksums, the region of a bucket, the class of an upload, the version id `null`',
       minio: 'often left out of responses',
       anvil: 'are in them',
       why: 'as on AWS',
@@ -243,10 +244,55 @@ export const SECTIONS: Record<string, Difference[]> = {
         /versions.* \.\d\.(size: 0|storage_?class: "STANDARD") ≠ nothing$|GetObjectAttributes \.ObjectParts|"a time" ≠ "0001-01-01T00:00:00Z"$/i,
     },
     {
+      topic:
+        'the version id of the source of a copy, of tags and of a missing version; the encryption of a copy or of an upload in parts; the delete marker in a suspended bucket; defaults such as `BucketKeyEnabled`',
+      minio: 'left out of responses',
+      anvil: 'are in them',
+      why: 'as on AWS',
+      seenAs:
+        /^boto3 .*(\.(CopySourceVersionId|AccessPointAlias|BucketKeyEnabled|TransitionDefaultMinimumObjectSize|Uploads\.0\.StorageClass)|(get_object_tagging: |bypass).*\.VersionId|(copy|multipart).*\.(ServerSideEncryption|SSEKMSKeyId)|suspended.*\.DeleteMarker\w*): nothing ≠/,
+    },
+    {
+      topic: 'lists of parts and of uploads',
+      minio: 'have up to 10,000 entries on a page, and the last page has the marker 0',
+      anvil: 'have up to 1,000, and the marker is the last part',
+      why: 'as on AWS',
+      seenAs: /^boto3 .*\.(Max(Parts|Uploads): 10000 ≠ 1000|NextPartNumberMarker: 0 ≠ 2)$/,
+    },
+    {
+      topic: 'a form upload, or an upload with only a legal hold, in a bucket with a default retention',
+      minio: 'gets no retention',
+      anvil: 'gets the default retention',
+      why: 'as on AWS',
+      seenAs: /^boto3 head_object: lock-\S+, (held|url-held|form) \.ObjectLock(Mode|RetainUntilDate): nothing ≠/,
+    },
+    {
+      topic: 'the type of a form upload without `Content-Type`',
+      minio: '`application/octet-stream`',
+      anvil: '`binary/octet-stream`',
+      why: 'as on AWS',
+      seenAs: /^boto3 .*form \.ContentType: "application\/octet-stream" ≠ "binary\/octet-stream"$/,
+    },
+    {
+      topic: 'SSE-KMS',
+      minio: 'the ARN of a key is `arn:aws:kms:NAME`, and ETags are random',
+      anvil:
+        'the ARN has a region and an account, so name [the key](encryption.md) by NAME. ETags are as without encryption',
+      why: 'keys belong to tenants',
+      seenAs: /^boto3 \w+: sse-kms.*\.(ETag: "\S+" ≠ "\S+"|SSEKMSKeyId: "arn:aws:kms:test" ≠ "\S+:key\/test")$/,
+    },
+    {
+      topic: 'GetBucketPolicyStatus',
+      minio: 'answers also without a policy. A bucket whose objects everybody may read and write is not public',
+      anvil: 'NoSuchBucketPolicy without a policy. Such a bucket is public',
+      why: 'as on AWS',
+      seenAs: /^boto3 get_bucket_policy_status: .*: (success ≠ NoSuchBucketPolicy|false ≠ true)$/,
+    },
+    {
       topic: '`X-Minio-Source-Mtime` and `X-Minio-Source-Etag`',
-      minio: 'set the time and the ETag of an upload',
-      anvil: 'are ignored',
-      why: "a refusal would stop MinIO's replication to Anvil",
+      minio: 'set the time and the ETag of any upload',
+      anvil: 'count only in [replication](../install/minio-replication.md), and are ignored otherwise',
+      why: 'choosing a time needs a permission',
     },
     {
       topic: 'a prefix in the list of uploads',

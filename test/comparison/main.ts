@@ -1,6 +1,6 @@
 /**
- * `npm run test:minio -- [--seed 1] [--policies 500] [python javascript java go mc policies]`: makes the same calls to a
- * real MinIO and to Anvil, and prints each difference that differences.ts does not list.
+ * `npm run test:minio -- [--seed 1] [--policies 500] [python boto3 javascript java go mc policies]`: makes the same
+ * calls to a real MinIO and to Anvil, and prints each difference that differences.ts does not list.
  */
 import { parseArgs } from 'node:util'
 import { DIFFERENCES, unexplained } from './differences.ts'
@@ -18,6 +18,7 @@ if (!Number.isInteger(seed) || !(count >= 1)) throw new Error('--seed and --poli
 
 const PARTS: Record<string, (pair: Pair) => Promise<string[]>> = {
   python: (pair) => compareSdk(pair, 'python'),
+  boto3: (pair) => compareSdk(pair, 'boto3'),
   javascript: (pair) => compareSdk(pair, 'javascript'),
   java: (pair) => compareSdk(pair, 'java'),
   go: (pair) => buildGoProgram().then(() => compareSdk(pair, 'go')),

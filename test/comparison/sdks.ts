@@ -14,6 +14,7 @@ const GO_MODULE = join(CACHE, 'minio-go')
 /** For each SDK, the path that shows that it is installed, and the command that runs its program. */
 export const SDKS = {
   python: { needs: join(CACHE, 'minio-py'), command: [join(CACHE, 'minio-py/bin/python'), source('calls.py')] },
+  boto3: { needs: join(CACHE, 'boto3'), command: [join(CACHE, 'boto3/bin/python'), source('boto3_calls.py')] },
   javascript: { needs: join(CACHE, 'minio-js/node_modules/minio'), command: [process.execPath, source('calls.cjs')] },
   java: {
     needs: join(CACHE, 'minio-java/minio-8.5.17-all.jar'),
@@ -30,6 +31,8 @@ export async function buildGoProgram(): Promise<void> {
 }
 
 export async function compareSdk(pair: Pair, sdk: keyof typeof SDKS): Promise<string[]> {
+  // MinIO has a KMS key of this name (pair.ts).
+  if (sdk === 'boto3') await pair.node.admin('kms-key', 'create', '--name', 'test')
   return differencesOf(sdk, ...(await pair.both((server) => outcomesOf(sdk, server))))
 }
 
@@ -37,9 +40,14 @@ async function outcomesOf(sdk: keyof typeof SDKS, { port, credentials, dir }: Se
   const [program, ...args] = SDKS[sdk].command
   const cwd = join(dir, sdk)
   await mkdir(cwd, { recursive: true })
-  const env = { PATH: process.env['PATH'], NODE_PATH: join(CACHE, 'minio-js/node_modules') }
+  const env = {
+    PATH: process.env['PATH'],
+    NODE_PATH: join(CACHE, 'minio-js/node_modules'),
+    HOME: cwd,
+    AWS_EC2_METADATA_DISABLED: 'true',
+  }
   const server = [String(port), credentials.accessKeyId, credentials.secretAccessKey]
-  const { stdout } = await run(program!, [...args, ...server], { cwd, env, timeout: 300_000 })
+  const { stdout } = await run(program!, [...args, ...server], { cwd, env, timeout: 300_000, maxBuffer: 16 << 20 })
   const [{ methods }, ...outcomes] = JSON.parse(`[${stdout.trim().replaceAll('\n', ',')}]`) as [
     { methods: string[] },
     ...Outcome[],
