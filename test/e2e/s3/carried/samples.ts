@@ -164,4 +164,5 @@ export const FIELDS: Record<
   acl: 'ACL',
   modifiedMs: 'time',
   versionId: 'version id',
+  sourceTimes: 'time',
 }
