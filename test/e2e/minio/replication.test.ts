@@ -145,6 +145,7 @@ describe('MinIO replicates to Anvil', { skip: withoutMinio, timeout: 180_000 }, 
     await put('kms', { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: 'test' })
     await putInParts('parts/sse', { ServerSideEncryption: 'AES256', Metadata: { by: 'Bob' }, Tagging: 'a=b' })
     await putInParts('parts/sha256', { ChecksumAlgorithm: 'SHA256' })
+    await old.send(new s3.CopyObjectCommand({ Bucket, Key: 'parts/copy', CopySource: `${Bucket}/parts/sha256` }))
     await putInParts('parts/crc32', { ChecksumAlgorithm: 'CRC32', ChecksumType: 'FULL_OBJECT' })
     await putInParts('parts/crc64', { ChecksumAlgorithm: 'CRC64NVME', ChecksumType: 'FULL_OBJECT' })
     await Promise.all(Array.from({ length: 10 }, () => put('at once')))
@@ -172,7 +173,12 @@ describe('MinIO replicates to Anvil', { skip: withoutMinio, timeout: 180_000 }, 
     await resync()
     assert.deepEqual(await contentsOf(anvil), contents)
     await untilSame()
-    assert.equal(await follow(blockWith('docs/install/minio-replication.md', 'diff <(')), '')
+    const compare = blockWith('docs/install/minio-replication.md', 'diff old.txt')
+    assert.match(await follow(compare), /^the same \d+ versions$/m)
+    assert.doesNotMatch(
+      await follow(`set +e +o pipefail\n${compare.text.replaceAll('photos', 'mistyped')}\ntrue`),
+      /the same/,
+    )
     assert.equal((await anvil.send(new s3.ListMultipartUploadsCommand({ Bucket }))).Uploads, undefined)
   })
 

@@ -88,6 +88,15 @@ export function checksumOfUpload({ headers }: Call): Pick<CreateUploadRequest, '
   return { checksumAlgorithm: given.algorithm, checksumType: multipart.includes(type) ? type : multipart[0] }
 }
 
+/** MinIO's copy of a multipart object has no parts, but keeps their composite checksum. The body cannot match that. */
+export const withoutCompositeChecksum = ({ headers }: Call): RequestHeaders =>
+  RequestHeaders.of(
+    headers
+      .names()
+      .flatMap((name) => headers.all(name).map((value) => [name, value] as const))
+      .filter(([name, value]) => !name.startsWith('x-amz-checksum-') || !/-\d+$|^COMPOSITE$/.test(value)),
+  )
+
 /** Parses the lock in a later change of a version. A removed retention comes as empty headers. @throws S3Error */
 export function parseChangedLock({ headers }: Call): VersionLock {
   const given = [LOCK_MODE, LOCK_UNTIL, LEGAL_HOLD]

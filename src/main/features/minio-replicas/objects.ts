@@ -11,7 +11,14 @@ import { uploadAnswer } from '../../gateway/operations/uploads/create-upload.ts'
 import { parseBodySpec } from '../../gateway/request/body-spec.ts'
 import type { PutObjectRequest } from '../../objects/contract.ts'
 import { changesOf, checkReplication, isTrial, replicatedVersion, TRIAL } from './checks.ts'
-import { checksumOfUpload, etagOf, modifiedOf, parseReplica, timesOfSettings } from './headers.ts'
+import {
+  checksumOfUpload,
+  etagOf,
+  modifiedOf,
+  parseReplica,
+  timesOfSettings,
+  withoutCompositeChecksum,
+} from './headers.ts'
 
 export const putReplica: Operation<'PutReplica'> = {
   name: 'PutReplica',
@@ -26,7 +33,10 @@ export const putReplica: Operation<'PutReplica'> = {
     const { object, settings } = parseReplica(call)
     const { modifiedMs, nanos } = modifiedOf(call)
     const times = { ...timesOfSettings(call), nanos }
-    const body = { ...parseBodySpec(call.headers, call.authentication.payload), requestId: call.tracedId }
+    const body = {
+      ...parseBodySpec(withoutCompositeChecksum(call), call.authentication.payload),
+      requestId: call.tracedId,
+    }
     const request: PutObjectRequest = {
       ...object,
       bucket,
