@@ -258,6 +258,7 @@ test('a replica keeps its class, checksum and encryption, unless the destination
       headers.filter((name) => !refused.includes(name)),
     )
   }
+  await untilAwake(node, 'the log says so', () => node.log().includes('refuses x-amz-server-side-encryption'))
 })
 
 test('another Anvil gets headers that are not ASCII, and keys that other stores fold', async () => {

@@ -10,7 +10,13 @@ const ENCRYPTION = 'x-amz-server-side-encryption'
 /** A policy that allows only some classes answers with 403. */
 const REFUSALS = new Set([400, 403, 501])
 /** These errors have status 400, but say nothing of the headers. */
-const TRANSIENT = new Set(['BadDigest', 'IncompleteBody', 'RequestTimeout'])
+const TRANSIENT = new Set([
+  'BadDigest',
+  'IncompleteBody',
+  'RequestTimeout',
+  'ThrottlingException',
+  'KMS.ThrottlingException',
+])
 /** For how long a header that a store has refused is not tried again. */
 const REMEMBERED_MS = 600_000
 
@@ -31,12 +37,17 @@ export function optionalHeadersOf({ object, rule }: OutgoingReplica, isInParts: 
 /** Remembers what one store refuses. */
 export class OptionalHeaders {
   readonly #refusedMs = new Map<string, number>()
+  readonly #reportedMs = new Map<string, number>()
+  readonly #report: (header: string) => void
+
+  /** @param report hears that a replica was stored without this header, at most once in REMEMBERED_MS */
+  constructor(report: (header: string) => void) {
+    this.#report = report
+  }
 
   /** Calls `put` with all headers, and after each refusal with fewer. @throws the last error of `put` */
   async send(wanted: readonly Header[], put: (headers: Record<string, string>) => Promise<void>): Promise<void> {
-    const all = wanted.filter(
-      (one) => performance.now() - (this.#refusedMs.get(kindOf(one)) ?? -Infinity) > REMEMBERED_MS,
-    )
+    const all = wanted.filter((one) => !isRecent(this.#refusedMs, one))
     // A policy may concern only this key, so its refusal is not remembered.
     let isByPolicy = false
     for (const headers of choicesOf(all)) {
@@ -47,8 +58,12 @@ export class OptionalHeaders {
         isByPolicy ||= error.status === 403
         continue
       }
-      if (isByPolicy) return
-      for (const one of all) if (!headers.includes(one)) this.#refusedMs.set(kindOf(one), performance.now())
+      for (const refused of all.filter((one) => !headers.includes(one))) {
+        if (!isByPolicy) this.#refusedMs.set(kindOf(refused), performance.now())
+        if (isRecent(this.#reportedMs, refused)) continue
+        this.#reportedMs.set(kindOf(refused), performance.now())
+        this.#report(refused[0])
+      }
       return
     }
   }
@@ -60,6 +75,9 @@ function choicesOf([first, ...others]: readonly Header[]): Header[][] {
   const rest = choicesOf(others)
   return [...rest.map((headers) => [first, ...headers]), ...rest]
 }
+
+const isRecent = (times: ReadonlyMap<string, number>, header: Header): boolean =>
+  performance.now() - (times.get(kindOf(header)) ?? -Infinity) <= REMEMBERED_MS
 
 const kindOf = ([name, value]: Header): string => (name.startsWith(CHECKSUM) ? name : value)
 

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { AnvilError } from '../../../shared/errors.ts'
 import { GIB, MAX_BLOB_BYTES, MAX_PARTS } from '../../../shared/limits.ts'
 import { REPLICA_HEADER } from '../../../shared/s3/names.ts'
+import type { Logger } from '../../../shared/logger.ts'
 import { destinationPurpose } from '../../directory/bucket-configuration/destinations.ts'
 import { unwrapAccess } from '../../directory/bucket-configuration/remote-bucket.ts'
 import { lockHeaders, userMetadataHeaders } from '../../s3/object-headers.ts'
@@ -63,7 +64,7 @@ const UNKNOWN_TRAILER = new Set(['NotImplemented', 'XAmzContentSHA256Mismatch'])
 /**
  * Returns a function that gives the client for a destination. Clients are cached, so that their connections are reused.
  */
-export function replicaTargets(keyring: Keyring): ReplicaTargets {
+export function replicaTargets(keyring: Keyring, logger: Logger): ReplicaTargets {
   const targets = new Map<string, { document: string; target: ReplicaTarget }>()
   return (destination) => {
     const { id, bucket, owner, writeBack = false } = destination
@@ -71,7 +72,12 @@ export function replicaTargets(keyring: Keyring): ReplicaTargets {
     const known = targets.get(id)
     if (known?.document === document) return known.target
     const connection = { ...unwrapAccess(destination, keyring, destinationPurpose(id)), headers: expectingOwner(owner) }
-    const target = replicaTarget(connection, bucket, { becomesCurrent: writeBack })
+    const onRefusedHeader = (header: string): void =>
+      logger.warn(
+        { destination: destination.name, header },
+        `the destination refuses ${header}, so replicas go without it`,
+      )
+    const target = replicaTarget(connection, bucket, { becomesCurrent: writeBack, onRefusedHeader })
     targets.set(id, { document, target })
     return target
   }
@@ -97,6 +103,8 @@ export interface TargetOptions {
   largestPut?: number
   /** The size of each part of a multipart upload. @default 1 GiB */
   partBytes?: number
+  /** Called now and then while replicas are stored without a header that the destination refuses. */
+  onRefusedHeader?: (header: string) => void
 }
 
 export const replicaTarget = (connection: Connection, bucket: string, options: TargetOptions = {}): ReplicaTarget =>
@@ -106,7 +114,7 @@ class S3Target implements ReplicaTarget {
   readonly #client: S3Client
   readonly #bucket: string
   readonly #options: Required<TargetOptions>
-  readonly #optional = new OptionalHeaders()
+  readonly #optional = new OptionalHeaders((header) => this.#options.onRefusedHeader(header))
   readonly #keeps: (key: string) => Promise<boolean>
   /**
    * Whether the destination is Anvil or AWS, which follow the S3 protocol exactly (see EXACT_STORES). It is null until
@@ -117,7 +125,13 @@ class S3Target implements ReplicaTarget {
   constructor(connection: Connection, bucket: string, options: TargetOptions) {
     this.#client = new S3Client(connection, undefined, PATIENCE)
     this.#bucket = bucket
-    this.#options = { becomesCurrent: false, largestPut: MAX_BLOB_BYTES, partBytes: GIB, ...options }
+    this.#options = {
+      becomesCurrent: false,
+      largestPut: MAX_BLOB_BYTES,
+      partBytes: GIB,
+      onRefusedHeader() {},
+      ...options,
+    }
     this.#keeps = keyKeeping(this.#client, bucket)
   }
 

@@ -322,7 +322,7 @@ export const whileMetadataAway = <T>(
 export function openStore(
   { etag, stateDir, globalDatabaseUrl }: Config,
   storage: StorageRuntime,
-  { native, gate }: Pick<GatewayHost, 'native' | 'gate'>,
+  { native, gate, logger }: Pick<GatewayHost, 'native' | 'gate' | 'logger'>,
   runningReads: RunningReads,
 ): { store: ObjectStore; importer: Importer; replicaTargets: ReplicaTargets } {
   const { metadata, directory, groups, keys } = storage
@@ -357,7 +357,7 @@ export function openStore(
       return known
     },
   })
-  return { store, importer, replicaTargets: replicaTargets(keys) }
+  return { store, importer, replicaTargets: replicaTargets(keys, logger) }
 }
 
 const regionFigures = ({ region }: Config, storage: StorageRuntime, host: GatewayHost): RegionFigures => ({
