@@ -147,13 +147,13 @@ spec:
             # The five seconds wait until the services no longer send requests to this pod.
             {{- if $repairWait }}
             # Before that, the node goes on serving its shards until the cluster can spare it. The disruption budget counts
-            # the pod as gone meanwhile, so no other one is evicted. A node that is still starting does not wait.
+            # the pod as gone meanwhile, so no other one is evicted. A node that is starting, or has no database, does not wait.
             preStop:
               exec:
                 command:
                   - sh
                   - -c
-                  - anvil cluster may-stop 2>&1 | grep -q 'must not be stopped' && anvil cluster may-stop --wait {{ $repairWait }}s; sleep 5
+                  - anvil cluster may-stop 2>&1 | grep -v 'cannot tell' | grep -q 'must not be stopped' && anvil cluster may-stop --wait {{ $repairWait }}s; sleep 5
             {{- else }}
             preStop: { sleep: { seconds: 5 } }
             {{- end }}

@@ -37,6 +37,10 @@ test('a pod that is evicted waits until the cluster can spare it', { skip }, asy
   assert.equal(await Promise.race([waiting, sleep(5000, 'it waits')]), 'it waits')
   await third.start()
   assert.match(await waiting, /may be stopped/)
+
+  await cluster.postgres.kill9()
+  await untilCheck(first, 'database-away')
+  assert.equal(await preStop(first), '', 'without a database, waiting cannot help')
 })
 
 test('two pods can never spare one, so they do not wait', { skip }, () => {
