@@ -142,7 +142,8 @@ export class Buckets implements BucketTable {
        ),
        forgotten AS (DELETE FROM lifecycle_passes WHERE bucket_id IN (SELECT bucket_id FROM gone)),
        transitions AS (DELETE FROM transition_passes WHERE bucket_id IN (SELECT bucket_id FROM gone)),
-       unlisted AS (DELETE FROM inventories WHERE bucket_id IN (SELECT bucket_id FROM gone))
+       unlisted AS (DELETE FROM inventories WHERE bucket_id IN (SELECT bucket_id FROM gone)),
+       uncounted AS (DELETE FROM upload_counts WHERE bucket_id IN (SELECT bucket_id FROM gone))
        DELETE FROM bucket_usage WHERE bucket_id IN (SELECT bucket_id FROM gone)`,
       [bucketId],
     )
