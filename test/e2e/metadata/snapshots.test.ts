@@ -16,6 +16,7 @@ import {
   PutObjectCommand,
 } from '@aws-sdk/client-s3'
 import { withClient } from '../../../src/main/postgres/connection.ts'
+import { wantedShards } from '../../support/accounting.ts'
 import { bytes } from '../../support/bytes.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { NodeProcess } from '../../support/node-process.ts'
@@ -24,10 +25,12 @@ import { startPostgres, type TestPostgres } from '../../support/postgres.ts'
 import { cloneOf, snapshotOf } from '../../support/snapshots.ts'
 import { until } from '../../support/until.ts'
 import { read, sameBytes } from '../s3/objects/context.ts'
-import { status, untilStatus, whileAwake } from '../../support/status.ts'
+import { runNow, status, untilStatus, whileAwake } from '../../support/status.ts'
+import { checksOf, untilCheck } from '../../support/verdict.ts'
 
 const BUCKET = 'kept'
 const SIZE = 20_000
+const PATIENT = { timeoutMs: 90_000, everyMs: 300 }
 
 let written = 0
 async function write(node: NodeProcess, count: number, Bucket = BUCKET) {
@@ -181,6 +184,21 @@ describe('a cluster', () => {
     return { made, groups: (await groupIds()).filter((id) => !earlier.includes(id)) }
   }
 
+  async function untilOnlyKnownShards() {
+    let counts: number[] = []
+    const areEqual = async () => {
+      await onEach(runNow)
+      const stats = (await Promise.all(cluster.nodes.map(status))).flatMap(({ driveStats }) => driveStats)
+      const wanted = await wantedShards((query) => cluster.sql(query))
+      counts = [stats.reduce((sum, { shards }) => sum + shards, 0), wanted.size]
+      return counts[0] === counts[1]
+    }
+    await until('the drives have only the shards that the rows name', areEqual, {
+      ...PATIENT,
+      detail: () => counts.join(),
+    })
+  }
+
   async function confirm() {
     await onEach((node) => untilStatus(node, 'removal is paused', ({ background }) => background.removalPaused !== ''))
     await cluster.first.admin('removal', 'confirm')
@@ -216,6 +234,22 @@ describe('a cluster', () => {
   it('a disk snapshot of the regional database, put back under running nodes, removes nothing', async () => {
     const swap = await cluster.postgres.snapshot()
     await goBackAndForth(swap, swap)
+    await untilOnlyKnownShards()
+  })
+
+  it('the status names the data of a group that the database has lost unnoticed, until a confirmation frees it', async () => {
+    const { made, groups } = await writeIntoNewGroups(1)
+    await cluster.sql(`
+      DELETE FROM objects WHERE key = '${made[0]}';
+      DELETE FROM blobs WHERE pg_id IN (${groups.join()});
+      DELETE FROM placement_groups WHERE id IN (${groups.join()})`)
+    await collect()
+    await untilCheck(cluster.first, 'removal-paused', /keeps data that the database has never known/)
+    await cluster.first.admin('removal', 'confirm')
+    await untilOnlyKnownShards()
+    await onEach((node) =>
+      until('the status is silent', async () => !JSON.stringify(await checksOf(node)).includes('never known'), PATIENT),
+    )
   })
 
   it('pg_restore --clean of an older dump removes nothing', { skip: withoutPostgresTools }, async () => {

@@ -157,8 +157,8 @@ export function orphanCollection(options: OrphanOptions): BackgroundTask {
 }
 
 /**
- * Returns null if the database has never known the group, and no operator has confirmed the database since its shards
- * were written. The database may then have lost data in a restore that nobody has noticed.
+ * Returns null if the database has never known the group, and no operator has confirmed the database since `writtenMs`.
+ * The database may then have lost data in a restore that nobody has noticed.
  */
 async function removalGeneration(
   { groups, metadata: { deletedGroups } }: OrphanOptions,

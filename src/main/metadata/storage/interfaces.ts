@@ -179,7 +179,8 @@ export interface DeletedGroupTable {
   confirmedMs(): Promise<number>
   /**
    * Records a group that this database has never known as deleted, and never gives its id out. It does so only if an
-   * operator has called `confirmUnknown` after `writtenMs`, the time of the group's newest shard. Returns whether it has.
+   * operator has called `confirmUnknown` after `writtenMs`, a time at which the group already had shards.
+   * Returns whether it has.
    */
   writeOff(id: PgId, writtenMs: number, under: DatabaseIdentity): Promise<boolean>
   /** Deletes the suspected orphans (table `condemned`) that are a day old and whose placement group was deleted. */
