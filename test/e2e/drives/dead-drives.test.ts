@@ -175,7 +175,9 @@ it('a drive that works or is needed is given up only by force, and that can be u
   await untilDrives([2], 'offline')
   renameSync(`${third}.out`, third)
   await until('the node says how to get it back', async () =>
-    (await status(node)).drives.some(({ reason }) => reason.includes(`replace --undo ${third}`)),
+    (await status(node)).drives.some(({ reason }) =>
+      /holds drive (\w+), .*`anvil admin drive replace --undo \1`/.test(reason),
+    ),
   )
   assert.equal(await readable(), 0)
   await node.admin('drive', 'replace', '--undo', third)

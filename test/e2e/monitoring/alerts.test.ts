@@ -220,7 +220,9 @@ test(
     // As Kubernetes does when all pods are gone: the targets vanish, instead of being down.
     await raises(['AnvilNoNodeAnswers'], () => {
       const file = join(folder, 'prometheus.yml')
-      writeFileSync(file, stringify({ ...(parse(readFileSync(file, 'utf8')) as object), scrape_configs: [] }))
+      const config = parse(readFileSync(file, 'utf8')) as { scrape_configs: [{ static_configs: object[] }] }
+      config.scrape_configs[0].static_configs = [{ targets: [] }]
+      writeFileSync(file, stringify(config))
       prometheus.kill('SIGHUP')
     })
 
