@@ -1,14 +1,21 @@
 /** Disks that are really full. All of this needs root. */
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, statfsSync } from 'node:fs'
 import { join } from 'node:path'
+
+const ATTEMPTS = 50
 
 /** Leaves so much of the folder's file system free. Returns the file that takes the rest. */
 export function fill(folder: string, leftBytes: number): string {
   const filler = join(folder, 'of-another-program')
-  const { bavail, bsize } = statfsSync(folder)
-  execFileSync('fallocate', ['-l', String(Math.max(1, bavail * bsize - leftBytes)), filler])
-  return filler
+  // Another process may take space between the look and the allocation.
+  for (let attempt = 1; ; attempt++) {
+    rmSync(filler, { force: true })
+    const { bavail, bsize } = statfsSync(folder)
+    const { status, stderr } = spawnSync('fallocate', ['-l', String(Math.max(1, bavail * bsize - leftBytes)), filler])
+    if (status === 0) return filler
+    if (attempt === ATTEMPTS) throw new Error(`${folder} could not be filled: ${String(stderr)}`)
+  }
 }
 
 /**

@@ -92,6 +92,11 @@ function writeTemporary(path: string, text: string): string {
     fchmodSync(fd, 0o600)
     writeFileSync(fd, text)
     fsyncSync(fd)
+  } catch (error) {
+    unlinkSync(temporary)
+    if (hasCode(error, 'ENOSPC'))
+      (error as Error).message = `cannot write ${path}: its disk is full. Free some space there`
+    throw error
   } finally {
     closeSync(fd)
   }

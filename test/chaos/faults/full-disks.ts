@@ -33,6 +33,8 @@ const stateDisk: Fault = {
         await stage.sleep(ms)
         if (isKilled) {
           await stage.kill(i)
+          // A node must note its process in the state folder before it takes a lease.
+          fill(stateDir, MIB)
           await stage.start(i)
         }
         await stage.stop(i)

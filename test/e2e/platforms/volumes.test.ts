@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { writePrivateFile } from '../../../src/main/secrets/private-file.ts'
 import { GIB, MIB } from '../../../src/shared/limits.ts'
 import { bytes } from '../../support/bytes.ts'
 import { defaultNode, imitate, needsRoot, refusesToStart, returns, send, stores } from '../../support/host-limits.ts'
@@ -100,6 +101,13 @@ test('a full state disk beside empty drives is critical, and fails the probe for
   assert.match((await node.anvil('cluster', 'status')).stdout, /critical[^]*disk of the metadata database/i)
   rmSync(filler)
   await until('the probe passes', async () => (await probe()) === 200)
+})
+
+test('a state file that finds no room is named, and leaves nothing behind', mounts, async (t) => {
+  const { stateDir } = await onVolume(t, 'size=1m')
+  fill(stateDir, 0)
+  assert.throws(() => writePrivateFile(join(stateDir, 'state'), 'text'), /cannot write \S+state: its disk is full/)
+  assert.deepEqual(readdirSync(stateDir), ['of-another-program'])
 })
 
 test('blocks that ext4 reserves count neither as used nor as free', mounts, async (t) => {
