@@ -81,7 +81,7 @@ export async function comparePage(
       await importer.bring(bucket, key)
       known.set(key, (await imports.compare(bucket.id, [key])).get(key)!)
     }
-    const { here, listed, isCopy, givenUp } = known.get(key)!
+    const { here, listed, isCopy, isWrittenBack, givenUp } = known.get(key)!
     // Detect an object that was overwritten in the old store after we copied it. Its ETag may be unchanged, so compare
     // the modification times. Our copy keeps the time from the old store, so both times come from the same clock.
     const isRewritten = isCopy && !writesBack && current !== null && current.modifiedMs > here!.modifiedMs + ROUNDING_MS
@@ -92,7 +92,9 @@ export async function comparePage(
     // - The object in the old store is unchanged since the import listed it.
     // - Anvil's object is not a copy, and Anvil sends its changes to the old store (write-back). That store may have
     //   given the same object another ETag.
-    else if ((!isRewritten && listed === (current?.etag ?? null)) || (writesBack && !isCopy)) compared.changedHere++
+    // - Anvil has sent a change, which a client has undone. The copy is current again, and is still to be sent.
+    else if ((!isRewritten && listed === (current?.etag ?? null)) || (writesBack && (!isCopy || isWrittenBack)))
+      compared.changedHere++
     else {
       compared.changedThere++
       compared.examples = [...compared.examples, key].slice(0, EXAMPLES)

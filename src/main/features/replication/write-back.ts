@@ -34,7 +34,7 @@ export async function writeBack(
 ): Promise<'UNSENT' | null> {
   // First mark the key as done ("settled"), so that the running import never copies it again. Otherwise the import
   // could find the change that we are about to send in the old store, and copy it back into Anvil.
-  if (bucket.configuration.import !== undefined) await importer.settle(bucket, key)
+  if (bucket.configuration.import !== undefined) await importer.settle(bucket, key, kind !== 'tags')
   const hasVersions = bucket.configuration.versioning !== undefined
   const find = (id?: VersionId | null): Promise<ObjectHead | null> =>
     unlessGone(() => store.describeObject({ bucket, key, ...(id === undefined ? {} : { versionId: id }) }))

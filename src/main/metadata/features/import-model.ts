@@ -71,6 +71,8 @@ export interface ComparedKey {
   here: { etag: string; size: number; modifiedMs: number } | null
   /** Whether the object in Anvil is a copy of the listed object. */
   isCopy: boolean
+  /** Whether write-back may have replaced or deleted the object in the old store. */
+  isWrittenBack: boolean
   /**
    * `pending`: the key is still to be copied. `settled`: nothing more is copied to it. `unknown`: the import has no
    * record of the key, neither from the old store's listing nor from a client's request.
@@ -133,6 +135,8 @@ export interface ImportTable {
   look(bucketId: BucketId, key: string): Promise<'pending' | 'settled' | 'absent' | 'unlisted'>
   /** Marks keys as settled: the import copies nothing to them any more. Waits for copies that are being committed. */
   settle(bucketId: BucketId, keys: readonly string[]): Promise<void>
+  /** Records that write-back is about to replace or delete a settled key in the old store. */
+  markWrittenBack(bucketId: BucketId, key: string): Promise<void>
   /**
    * Stops trying to copy a key, because the old store lists its object but cannot find it. The comparison at the end of
    * the import checks the key again.

@@ -140,6 +140,14 @@ export class Imports implements ImportTable {
     await this.#pool.query(SETTLE, [bucketId, keys.filter(isStorable)], 'settle-import')
   }
 
+  async markWrittenBack(bucketId: BucketId, key: string): Promise<void> {
+    await this.#pool.query(
+      'UPDATE import_keys SET written_back = true WHERE bucket_id = $1 AND key = $2 AND NOT written_back',
+      [bucketId, key],
+      'mark-written-back',
+    )
+  }
+
   async giveUp(bucketId: BucketId, key: string, reason: string): Promise<void> {
     await this.#pool.query(
       'UPDATE import_keys SET settled = true, failure = $3 WHERE bucket_id = $1 AND key = $2 AND NOT settled',
@@ -255,10 +263,20 @@ export class Imports implements ImportTable {
     // An imported copy keeps the ETag and time of the original. Compare the times in whole seconds, because S3 listings
     // have milliseconds but HTTP headers do not.
     const rows = await this.#background.pool.query<
-      [string, string | null, boolean | null, string | null, string | null, number | null, number, boolean | null]
+      [
+        string,
+        string | null,
+        boolean | null,
+        string | null,
+        string | null,
+        number | null,
+        number,
+        boolean | null,
+        boolean,
+      ]
     >(
       `SELECT k, i.etag, i.settled, i.failure, o.etag, o.size, coalesce(o.modified_ms, 0),
-         o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000
+         o.etag = i.etag AND o.modified_ms / 1000 = i.modified_ms / 1000, i.written_back IS TRUE
        FROM unnest($2::text[]) AS k
        LEFT JOIN import_keys AS i ON i.bucket_id = $1 AND i.key = k
        LEFT JOIN objects AS o ON o.bucket_id = $1 AND o.key = k`,
@@ -266,16 +284,19 @@ export class Imports implements ImportTable {
       'compare-import',
     )
     return new Map(
-      rows.map(([key, listed, settled, failure, etag, size, modifiedMs, isCopy]): [string, ComparedKey] => [
-        key,
-        {
-          listed,
-          here: etag === null || size === null ? null : { etag, size, modifiedMs },
-          isCopy: isCopy === true,
-          state: settled === null ? 'unknown' : settled ? 'settled' : 'pending',
-          givenUp: settled === true ? failure : null,
-        },
-      ]),
+      rows.map(
+        ([key, listed, settled, failure, etag, size, modifiedMs, isCopy, isWrittenBack]): [string, ComparedKey] => [
+          key,
+          {
+            listed,
+            here: etag === null || size === null ? null : { etag, size, modifiedMs },
+            isCopy: isCopy === true,
+            isWrittenBack,
+            state: settled === null ? 'unknown' : settled ? 'settled' : 'pending',
+            givenUp: settled === true ? failure : null,
+          },
+        ],
+      ),
     )
   }
 
