@@ -14,7 +14,6 @@ import {
   HeadObjectCommand,
   ListObjectsV2Command,
   PutObjectCommand,
-  PutObjectTaggingCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
 import { ask } from '../../chaos/client.ts'
@@ -23,6 +22,7 @@ import { NodeProcess } from '../../support/node-process.ts'
 import { OddStore, refusal } from '../../support/servers/odd-store.ts'
 import {
   beginImport,
+  holdList,
   importOf,
   keysOf,
   untilAwake,
@@ -54,14 +54,6 @@ async function report(bucket: string): Promise<{ code: number | null; keys: Reco
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line))
   return { code, keys: Object.fromEntries(lines.map(({ key, kind }) => [key, kind])) }
-}
-
-/** The import cannot read the list of all keys until the returned function is called. */
-function holdList(old: OddStore): () => void {
-  const { promise, resolve } = Promise.withResolvers<undefined>()
-  old.intercept = ({ key, query }) =>
-    key === '' && query.get('max-keys') === '1000' && !query.get('prefix') ? promise : undefined
-  return () => resolve(undefined)
 }
 
 test('deleted objects stay deleted, although the store lists delete markers behind the versions', async (t) => {
@@ -443,31 +435,6 @@ test('an object that the old store gets again with the same bytes but other meta
   release()
   await untilImported(node, 'relabelled')
   assert.deepEqual(await report('relabelled'), { code: 1, keys: { a: 'changed' } })
-})
-
-test('a change that was written back and then undone here does not count as a change in the old store', async (t) => {
-  const old = await oldStore(t, true)
-  for (const key of ['overwritten', 'deleted', 'foreign']) old.put(key, 'old')
-  const release = holdList(old)
-  const Bucket = 'undone'
-  await beginImport(node, Bucket, old, '--write-back')
-  await node.s3().send(new PutObjectTaggingCommand({ Bucket, Key: 'foreign', Tagging: { TagSet: [] } }))
-  const changes = {
-    overwritten: await node.s3().send(new PutObjectCommand({ Bucket, Key: 'overwritten', Body: 'new' })),
-    deleted: await node.s3().send(new DeleteObjectCommand({ Bucket, Key: 'deleted' })),
-  }
-  await untilSent(node, Bucket)
-  const held = old.intercept
-  old.intercept = (request) => (request.method === 'PUT' ? refusal(500, 'InternalError') : held(request))
-  for (const [Key, { VersionId }] of Object.entries(changes))
-    await node.s3().send(new DeleteObjectCommand({ Bucket, Key, VersionId }))
-  old.put('foreign', 'from another client')
-  release()
-  await untilImported(node, Bucket)
-  assert.deepEqual(await report(Bucket), { code: 1, keys: { foreign: 'changed' } })
-  old.intercept = held
-  await untilSent(node, Bucket)
-  for (const key of Object.keys(changes)) assert.equal(old.current().get(key)?.body?.toString(), 'old')
 })
 
 test('a version that a client has deleted does not come back because an older one cannot be read', async (t) => {

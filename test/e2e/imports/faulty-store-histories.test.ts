@@ -6,7 +6,12 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { inspect } from 'node:util'
-import { ListObjectsV2Command } from '@aws-sdk/client-s3'
+import {
+  DeleteObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  PutObjectTaggingCommand,
+} from '@aws-sdk/client-s3'
 import { ask } from '../../chaos/client.ts'
 import { Random } from '../../chaos/random.ts'
 import { violationOf } from '../../histories/check.ts'
@@ -20,6 +25,7 @@ import { OddStore, refusal } from '../../support/servers/odd-store.ts'
 import {
   beginImport,
   createVersioned,
+  holdList,
   replicateAll,
   untilImported,
   untilSent,
@@ -146,9 +152,36 @@ for (const kind of ['plain', 'versioned'] as const) {
     await untilSent(node, kind)
     await assertEqual(kind, old, { withTags: true })
     const { code, stdout } = await node.anvil('admin', 'bucket', 'import-report', kind)
-    assert.equal(code, 0, stdout)
+    assert.equal(code, 0, `${stdout}ANVIL_TEST_SEED=${SEED}`)
   })
 }
+
+test('a change that was written back and then undone here does not count as a change in the old store', async (t) => {
+  const old = await OddStore.started({ hasVersions: true })
+  t.after(() => old.stop())
+  for (const key of ['overwritten', 'deleted', 'foreign']) old.put(key, 'old')
+  const release = holdList(old)
+  const Bucket = 'undone'
+  await beginImport(node, Bucket, old, '--write-back')
+  await node.s3().send(new PutObjectTaggingCommand({ Bucket, Key: 'foreign', Tagging: { TagSet: [] } }))
+  const changes = {
+    overwritten: await node.s3().send(new PutObjectCommand({ Bucket, Key: 'overwritten', Body: 'new' })),
+    deleted: await node.s3().send(new DeleteObjectCommand({ Bucket, Key: 'deleted' })),
+  }
+  await untilSent(node, Bucket)
+  const held = old.intercept
+  old.intercept = (request) => (request.method === 'PUT' ? refusal(500, 'InternalError') : held(request))
+  for (const [Key, { VersionId }] of Object.entries(changes))
+    await node.s3().send(new DeleteObjectCommand({ Bucket, Key, VersionId }))
+  old.put('foreign', 'from another client')
+  release()
+  await untilImported(node, Bucket)
+  const { code, stdout } = await node.anvil('admin', 'bucket', 'import-report', Bucket)
+  assert.deepEqual([code, stdout.match(/^\w+ +"\w+"/gm)], [1, ['changed  "foreign"']])
+  old.intercept = held
+  await untilSent(node, Bucket)
+  for (const key of Object.keys(changes)) assert.equal(old.current().get(key)?.body?.toString(), 'old')
+})
 
 test('replication', async (t) => {
   const there = await OddStore.started({ hasVersions: true })

@@ -4,6 +4,7 @@ import { runNow } from '../status.ts'
 import type { NodeProcess } from '../node-process.ts'
 import type { Credentials } from '../sigv4.ts'
 import { until } from '../until.ts'
+import type { OddStore } from './odd-store.ts'
 
 export interface OtherStore {
   endpoint: string
@@ -20,6 +21,14 @@ export const keysOf = ({ credentials }: OtherStore): string[] => [
 
 export const beginImport = (node: NodeProcess, bucket: string, from: OtherStore, ...more: string[]): Promise<string> =>
   node.admin('bucket', 'import', bucket, '--from', from.endpoint, ...keysOf(from), '--no-wait', ...more)
+
+/** The import cannot read the list of all keys until the returned function is called. */
+export function holdList(old: OddStore): () => void {
+  const { promise, resolve } = Promise.withResolvers<undefined>()
+  old.intercept = ({ key, query }) =>
+    key === '' && query.get('max-keys') === '1000' && !query.get('prefix') ? promise : undefined
+  return () => resolve(undefined)
+}
 
 /** Keeps background work awake until `condition` holds. */
 export const untilAwake = (node: NodeProcess, what: string, condition: () => unknown): Promise<unknown> =>
