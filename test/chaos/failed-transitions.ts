@@ -12,10 +12,10 @@ export function failedTransitions(nodes: readonly NodeProcess[], weather: Weathe
     // A kill may have cut a line off.
     .filter((line) => line.includes(MESSAGE) && line.endsWith('"}') && line.lastIndexOf('{"level"') === 0)
     .map((line) => {
-      const { time, err } = JSON.parse(line) as { time: string | number; err: { kind?: string; message: string } }
-      const cause = `${err.kind ?? 'bug'}: ${err.message.replaceAll(/\b[\da-f]{32}\b|12D3Koo\w+|\d+/g, 'N').slice(0, 200)}`
+      const { time, err, msg } = JSON.parse(line) as { time: string | number; err: { message: string }; msg: string }
+      const cause = `${/\((\w+)\)/.exec(msg)![1]}: ${err.message.replaceAll(/\b[\da-f]{32}\b|12D3Koo\w+|\d+/g, 'N').slice(0, 200)}`
       const fault = weather.faultAt(new Date(time).getTime())
-      if (fault === undefined || /^(bug|Internal)/.test(cause))
+      if (fault === undefined || cause.startsWith('Internal'))
         findings.add('a transition that failed without a reason', line.slice(0, 1500))
       return { cause, fault }
     })

@@ -68,7 +68,7 @@ async function moveBlob(
     const mayWrite = (): boolean => {
       const { name, plan, isOnKind, parity } = groups.slots.of(storageClass)
       if (signal.aborted || name !== storageClass || !isOnKind || plan === null || usual === null) return false
-      return protectsLike(plan, { ...usual, m: Math.min(usual.m, parity) })
+      return groups.allowedCode !== null && protectsLike(plan, { ...usual, m: Math.min(usual.m, parity) })
     }
     if (!mayWrite()) return 'waits'
     const commit: Commit = (to, missing) => metadata.transitions.changeBlob(row, { from, to, missing, of, under })

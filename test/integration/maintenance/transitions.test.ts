@@ -330,3 +330,12 @@ test('objects wait while the kind of their new class takes no data', async () =>
   assert.deepEqual(await pass({ transitions: [TO_IA] }), {})
   assert.deepEqual(await rig.database.sql('SELECT FROM transition_passes'), [])
 })
+
+test('objects wait while only one drive is left, which takes no writes', async () => {
+  await rig.setClass('GLACIER_IR', {})
+  await put(rig, bucket, 'key', DATA)
+  await age(2)
+  for (const driveId of rig.online().slice(1)) await rig.closeDrive(driveId)
+  assert.deepEqual(await pass({ transitions: [{ days: 1, storageClass: 'GLACIER_IR' }] }), {})
+  assert.deepEqual(await rig.database.sql('SELECT FROM transition_passes'), [])
+})

@@ -2,6 +2,8 @@
  * Moves objects and versions to the storage classes that the lifecycle rules of their bucket name. It is a task of its
  * own, because moving takes much longer than deleting, which must not wait for it.
  */
+import { AnvilError } from '../../../shared/errors.ts'
+import { nativeErrorKind } from '../../../shared/native.ts'
 import { forEachOf } from '../../../shared/concurrency/for-each.ts'
 import { daysAgoMs, transitionFilter, type LifecycleRule } from '../../../shared/s3/lifecycle.ts'
 import type { StorageClass } from '../../../shared/s3/storage-classes.ts'
@@ -103,9 +105,11 @@ async function moveAll(options: TransitionOptions, work: PageWork, due: readonly
       if (!(await move(options, work, ruled, row, under))) isDone = false
     } catch (error) {
       count(progress, 'failed')
+      // The log limits repeats of one message. With the kind in it, a frequent cause cannot hide a rare one.
+      const kind = AnvilError.is(error) ? error.kind : (nativeErrorKind(error) ?? 'Internal')
       logger.warn(
         { err: error, bucket: bucket.name, key: row.key },
-        'an object could not be moved to another storage class, trying again in the next pass',
+        `an object could not be moved to another storage class, trying again in the next pass (${kind})`,
       )
     }
   }
