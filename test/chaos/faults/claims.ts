@@ -8,6 +8,11 @@ import { REGIONAL } from './postgres.ts'
 const READERS = 6
 /** Others keep the machine busy. */
 const TRIES = 3
+/**
+ * Repair restores the redundancy while the keys are read, so the losses could go on for half of a campaign. After two
+ * of them and this time, no further one begins.
+ */
+const MOST_MS = 90_000
 
 export const claimedLoss: Fault = {
   name: 'claimed loss',
@@ -23,11 +28,13 @@ export const claimedLoss: Fault = {
       async play() {
         const killed: number[] = []
         const said: string[] = []
+        const endMs = performance.now() + MOST_MS
         try {
           for (let next = await claimed(stage, asked, order, random); next.length > 0;) {
             await Promise.all(next.map((i) => stage.kill(i)))
             killed.push(...next)
             said.push(`${named(next)}, then ${await readEverything(stage, asked, killed)} keys read`)
+            if (said.length >= 2 && performance.now() > endMs) break
             next = await claimed(
               stage,
               asked,
