@@ -32,13 +32,12 @@ fn cases() -> Vec<String> {
     codes.chain(hashes).collect()
 }
 
-/// Names and numbers of lanes. No lane kernel is called `scalar`, so that name hashes one stream alone.
+/// Names and numbers of lanes.
 fn md5_kernels() -> impl Iterator<Item = (&'static str, usize)> {
-    let with_lanes = hash::lane_kernels()
+    hash::lane_kernels()
         .into_iter()
         .filter(|(algorithm, ..)| *algorithm == Algorithm::Md5)
-        .map(|(_, name, lanes)| (name, lanes));
-    [("scalar", 1)].into_iter().chain(with_lanes)
+        .map(|(_, name, lanes)| (name, lanes))
 }
 
 /// Encodes `data` as one stripe of 4+2.

@@ -1,6 +1,7 @@
 //! Measures the codec in GB/s on one core: `cargo run --release --example throughput -p anvil-codec`.
+//! Arguments choose rows by the start of their names.
 //!
-//! The buffers stay in the CPU cache, like a stripe that is being processed. Each value is the best of several short runs.
+//! The buffers stay in the CPU cache, like a stripe that is being processed. As in `openssl speed`, each value is the mean of one run.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -9,8 +10,7 @@ use anvil_codec::hash::{Algorithm, FastDigest, Hasher, update_many};
 use anvil_codec::{aead, crc, hash, rs};
 use rustix::time::{ClockId, clock_gettime};
 
-const RUN: Duration = Duration::from_millis(40);
-const RUNS: usize = 5;
+const RUN: Duration = Duration::from_millis(250);
 const BLOCK_BYTES: usize = 64 * 1024;
 
 fn main() {
@@ -149,18 +149,20 @@ fn encryption() {
 }
 
 fn report(what: &str, bytes: usize, mut work: impl FnMut()) {
-    work();
-    let mut best: f64 = 0.0;
-    for _ in 0..RUNS {
-        let start = cpu_time();
-        let mut times = 0u32;
-        while cpu_time() - start < RUN {
-            work();
-            times += 1;
-        }
-        best = best.max(f64::from(times) * bytes as f64 / (cpu_time() - start).as_secs_f64() / 1e9);
+    let mut wanted = std::env::args().skip(1).peekable();
+    if wanted.peek().is_some() && !wanted.any(|start| what.starts_with(&start)) {
+        return;
     }
-    println!("{what:<48} {best:7.2} GB/s");
+    work();
+    let start = cpu_time();
+    let mut times = 0u32;
+    while cpu_time() - start < RUN {
+        // Reading the clock takes a system call.
+        (0..16).for_each(|_| work());
+        times += 16;
+    }
+    let speed = f64::from(times) * bytes as f64 / (cpu_time() - start).as_secs_f64() / 1e9;
+    println!("{what:<48} {speed:7.2} GB/s");
 }
 
 /// CPU time of this thread, so that other processes do not matter.

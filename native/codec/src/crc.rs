@@ -66,6 +66,11 @@ pub fn checksum(algorithm: Algorithm, data: &[u8]) -> u64 {
     crc_fast::checksum(algorithm.parameters(), data)
 }
 
+/// The kernel that computes all CRCs on this CPU.
+pub fn kernel_name() -> String {
+    crc_fast::get_calculator_target(CrcAlgorithm::Crc32Iscsi)
+}
+
 /// CRC-32C of `data`.
 pub fn crc32c(data: &[u8]) -> u32 {
     checksum(Algorithm::Crc32c, data) as u32

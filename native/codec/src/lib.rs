@@ -16,6 +16,8 @@
 //! - On x64, `npm run test:codec-arm64` tests the NEON kernels in QEMU.
 
 pub mod aead;
+#[cfg(target_arch = "x86_64")]
+mod cpu;
 pub mod crc;
 pub mod hash;
 pub mod rs;
@@ -25,11 +27,11 @@ pub const UNIT_BYTES: usize = 32 * 1024;
 
 /// The kernels in use on this host, as `purpose:kernel`, for the log and the bench.
 pub fn features() -> Vec<String> {
-    vec![
-        format!("reed-solomon:{}", rs::kernel_name()),
-        format!("md5:{}", hash::kernel_name(hash::Algorithm::Md5)),
-        format!("sha256:{}", hash::kernel_name(hash::Algorithm::Sha256)),
-    ]
+    let mut features = vec![format!("reed-solomon:{}", rs::kernel_name())];
+    features.extend(hash::kernel_names());
+    features.push(format!("crc:{}", crc::kernel_name()));
+    features.extend(["sha1:aws-lc", "aes-gcm:aws-lc"].map(String::from));
+    features
 }
 
 #[cfg(test)]
@@ -53,7 +55,8 @@ mod tests {
     #[cfg(target_arch = "aarch64")]
     #[test]
     fn arm64_uses_neon() {
-        assert_eq!(features()[..2], ["reed-solomon:neon", "md5:neon-4x4"]);
+        assert_eq!(features()[0], "reed-solomon:neon");
+        assert!(hash::lane_kernels().contains(&(hash::Algorithm::Md5, "neon-4x4", 16)));
     }
 
     #[test]

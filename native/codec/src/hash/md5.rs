@@ -2,9 +2,8 @@
 
 use std::array;
 use std::hint::black_box;
-use std::sync::OnceLock;
 
-use super::lanes::{LaneKernel, RunLanes, blocks_at, gather};
+use super::lanes::{LaneKernel, RunLanes, blocks_at, gather, single};
 #[cfg(target_arch = "aarch64")]
 use super::md5_neon;
 use super::stream::{Block, BlockHash};
@@ -23,30 +22,19 @@ impl BlockHash<4> for Md5 {
         *state = words.map(|[word]| word);
     }
 
-    fn lane_kernels() -> &'static [LaneKernel<4>] {
-        static KERNELS: OnceLock<Vec<LaneKernel<4>>> = OnceLock::new();
-        KERNELS.get_or_init(detect_kernels)
+    fn lane_kernels() -> Vec<LaneKernel<4>> {
+        detect_kernels()
     }
 }
 
-/// The kernels of this CPU. `from` was measured on Zen 5, except for NEON.
 fn detect_kernels() -> Vec<LaneKernel<4>> {
     let x2: RunLanes<4> = |jobs, blocks| gather(jobs, blocks, compress_lanes::<2>);
     let x3: RunLanes<4> = |jobs, blocks| gather(jobs, blocks, compress_lanes::<3>);
-    let mut kernels = Vec::with_capacity(5);
+    let mut kernels = Vec::with_capacity(6);
     kernels.extend([
-        LaneKernel {
-            name: "scalar-x2",
-            lanes: 2,
-            from: 2,
-            run: x2,
-        },
-        LaneKernel {
-            name: "scalar-x3",
-            lanes: 3,
-            from: 3,
-            run: x3,
-        },
+        single::<Md5, 4>("scalar"),
+        LaneKernel::new("scalar-x2", 2, x2),
+        LaneKernel::new("scalar-x3", 3, x3),
     ]);
     #[cfg(target_arch = "x86_64")]
     if md5_avx2::is_available() {
@@ -56,12 +44,7 @@ fn detect_kernels() -> Vec<LaneKernel<4>> {
                 md5_avx2::compress(state, lanes)
             })
         };
-        kernels.push(LaneKernel {
-            name: "avx2-x8",
-            lanes: md5_avx2::LANES,
-            from: 7,
-            run,
-        });
+        kernels.push(LaneKernel::new("avx2-x8", md5_avx2::LANES, run));
     }
     #[cfg(target_arch = "x86_64")]
     if md5_avx512::is_available() {
@@ -78,18 +61,8 @@ fn detect_kernels() -> Vec<LaneKernel<4>> {
             })
         };
         kernels.extend([
-            LaneKernel {
-                name: "avx512-x16",
-                lanes: 16,
-                from: 4,
-                run: x16,
-            },
-            LaneKernel {
-                name: "avx512-2x16",
-                lanes: 32,
-                from: 17,
-                run: x32,
-            },
+            LaneKernel::new("avx512-x16", 16, x16),
+            LaneKernel::new("avx512-2x16", 32, x32),
         ]);
     }
     #[cfg(target_arch = "aarch64")]
@@ -99,12 +72,6 @@ fn detect_kernels() -> Vec<LaneKernel<4>> {
     kernels
 }
 
-/// `from` is an estimate from latencies and pipelines, not a measurement. It is set for the core that gains least.
-///
-/// - A step of 8 lanes takes about 10 cycles, the latency of its chain. `scalar-x3` takes at least 1.5 cycles per stream,
-///   on a core with six integer units. So 7 streams are a tie, and 8 gain.
-/// - A step of 16 lanes takes about 18 cycles on a core with only two vector pipelines. If they take turns in 8 lanes,
-///   14 streams are a tie with that, and 15 need more.
 #[cfg(target_arch = "aarch64")]
 fn neon_kernels() -> [LaneKernel<4>; 2] {
     assert!(md5_neon::is_available());
@@ -121,18 +88,8 @@ fn neon_kernels() -> [LaneKernel<4>; 2] {
         })
     };
     [
-        LaneKernel {
-            name: "neon-2x4",
-            lanes: 8,
-            from: 8,
-            run: x8,
-        },
-        LaneKernel {
-            name: "neon-4x4",
-            lanes: 16,
-            from: 15,
-            run: x16,
-        },
+        LaneKernel::new("neon-2x4", 8, x8),
+        LaneKernel::new("neon-4x4", 16, x16),
     ]
 }
 

@@ -7,11 +7,12 @@ use super::md5::{T, md5_rounds};
 use super::ordering::summed_256;
 use super::stream::Block;
 use super::transpose::words_of_8;
+use crate::cpu::{self, Feature};
 
 pub(super) const LANES: usize = 8;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx2")
+    cpu::has(&[Feature::Avx2])
 }
 
 /// Folds the blocks of the lanes, all of one length, into the chaining values `state[word][lane]`.
@@ -60,14 +61,14 @@ pub(super) fn compress(state: &mut [[u32; LANES]; 4], lanes: &[&[Block]; LANES])
 
 #[inline]
 #[target_feature(enable = "avx2")]
-fn load(lanes: &[u32; LANES]) -> __m256i {
+pub(super) fn load(lanes: &[u32; LANES]) -> __m256i {
     // SAFETY: 32 readable bytes; the load needs no alignment.
     unsafe { _mm256_loadu_si256(lanes.as_ptr().cast()) }
 }
 
 #[inline]
 #[target_feature(enable = "avx2")]
-fn store(lanes: &mut [u32; LANES], value: __m256i) {
+pub(super) fn store(lanes: &mut [u32; LANES], value: __m256i) {
     // SAFETY: 32 writable bytes; the store needs no alignment.
     unsafe { _mm256_storeu_si256(lanes.as_mut_ptr().cast(), value) }
 }

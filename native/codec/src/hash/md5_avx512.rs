@@ -9,12 +9,13 @@ use super::md5::{T, md5_rounds};
 use super::ordering::summed_512;
 use super::stream::Block;
 use super::transpose::words_of_16;
+use crate::cpu::{self, Feature};
 
 /// Lanes of one register.
 const GROUP_LANES: usize = 16;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx512f")
+    cpu::has(&[Feature::Avx512f])
 }
 
 /// Folds the blocks of the lanes, all of one length, into the chaining values `state[word][lane]`.

@@ -1,4 +1,4 @@
-//! MD5 and SHA-256 in one loop, for a few uploads that need both: one for the ETag, one for the signature.
+//! MD5 and SHA-256 in one loop, with the SHA instructions.
 //!
 //! In both, each step waits for the one before. With their steps in turn, SHA-256 runs while MD5 waits.
 
@@ -14,45 +14,42 @@ use std::hint::black_box;
 use super::lanes::Job;
 use super::md5::{T, md5_rounds, md5_step};
 use super::ordering::{fixed_32, fixed_128};
+use super::pairs::PairKernel;
 use super::sha256_ni::{self, Halves, extend, halves_of, rounds, schedule_start, sum, words_of};
 use super::stream::Block;
 use super::transpose::words_of_4;
+use crate::cpu::{self, Feature};
 
-/// From this many streams on, the wide kernels are faster: without AVX-512, and with it. Measured on Zen 5.
-const WIDE_FROM: (usize, usize) = (7, 24);
-
-/// Hashes streams of both kinds in pairs, until the rest is better left to other kernels. Removes the jobs that are done.
-/// Tests turn `may_use_vectors` off, to run what other processors run.
-pub(super) fn run(md5: &mut Vec<Job<'_, 4>>, sha256: &mut Vec<Job<'_, 8>>, may_use_vectors: bool) {
+pub(super) fn kernels() -> Vec<PairKernel> {
+    macro_rules! kernel {
+        ($name:literal, $run:ident, $lanes:literal) => {
+            // SAFETY: the processor has the SHA extensions, SSE4.1 and SSSE3, and AVX-512VL where it is used.
+            PairKernel::new($name, $lanes, |md5, sha256, count| unsafe {
+                $run::<$lanes>(md5, sha256, count)
+            })
+        };
+    }
     if !sha256_ni::is_available() {
-        return;
+        return Vec::new();
     }
-    let has_vectors = may_use_vectors && is_x86_feature_detected!("avx512vl");
-    let wide_from = if has_vectors {
-        WIDE_FROM.1
-    } else {
-        WIDE_FROM.0
-    };
-    while (1..wide_from).contains(&md5.len()) && sha256.len() >= md5.len() {
-        // SAFETY: the processor has the SHA extensions, SSE4.1 and SSSE3, and AVX-512VL where it is used.
-        unsafe {
-            match md5.len() {
-                1 => in_integers::<1>(md5, sha256),
-                _ if !has_vectors => in_integers::<2>(md5, sha256),
-                2 => in_vectors::<2>(md5, sha256),
-                3 | 5 | 6 | 9 => in_vectors::<3>(md5, sha256),
-                _ => in_vectors::<4>(md5, sha256),
-            }
-        }
-        md5.retain(|job| !job.blocks.is_empty());
-        sha256.retain(|job| !job.blocks.is_empty());
+    let mut kernels = vec![
+        kernel!("sha-ni", in_integers, 1),
+        kernel!("sha-ni-x2", in_integers, 2),
+    ];
+    if cpu::has(&[Feature::Avx512f, Feature::Avx512vl]) {
+        kernels.extend([
+            kernel!("sha-ni-avx512-x2", in_vectors, 2),
+            kernel!("sha-ni-avx512-x3", in_vectors, 3),
+            kernel!("sha-ni-avx512-x4", in_vectors, 4),
+        ]);
     }
+    kernels
 }
 
-/// Advances the first N jobs of each kind until one of them ends. MD5 runs in the integer registers.
+/// Hashes `count` blocks of N jobs of each kind. MD5 runs in the integer registers.
 #[target_feature(enable = "sha,sse4.1,ssse3")]
-fn in_integers<const N: usize>(md5: &mut [Job<'_, 4>], sha256: &mut [Job<'_, 8>]) {
-    let (md5_blocks, sha256_blocks) = take_blocks::<N>(md5, sha256);
+fn in_integers<const N: usize>(md5: &mut [Job<'_, 4>], sha256: &mut [Job<'_, 8>], count: usize) {
+    let (md5_blocks, sha256_blocks) = take_blocks::<N>(md5, sha256, count);
     let mut sha = ShaLanes::<N>::new(sha256);
     // Hidden from the compiler, which would otherwise add known constants last.
     let constants = black_box(&T);
@@ -95,8 +92,8 @@ fn in_integers<const N: usize>(md5: &mut [Job<'_, 4>], sha256: &mut [Job<'_, 8>]
 /// The same with up to four streams of MD5 in the lanes of a 128-bit register. Wider registers would slow the SHA
 /// instructions down on Intel's processors.
 #[target_feature(enable = "sha,sse4.1,ssse3,avx512f,avx512vl")]
-fn in_vectors<const N: usize>(md5: &mut [Job<'_, 4>], sha256: &mut [Job<'_, 8>]) {
-    let (md5_blocks, sha256_blocks) = take_blocks::<N>(md5, sha256);
+fn in_vectors<const N: usize>(md5: &mut [Job<'_, 4>], sha256: &mut [Job<'_, 8>], count: usize) {
+    let (md5_blocks, sha256_blocks) = take_blocks::<N>(md5, sha256, count);
     let mut sha = ShaLanes::<N>::new(sha256);
     let mut words = [_mm_setzero_si128(); 4];
     for (i, word) in words.iter_mut().enumerate() {
@@ -133,16 +130,13 @@ fn in_vectors<const N: usize>(md5: &mut [Job<'_, 4>], sha256: &mut [Job<'_, 8>])
     sha.store(sha256);
 }
 
-/// Takes as many blocks from each of the first N jobs of both kinds as the shortest has.
+/// Takes `count` blocks from each of the first N jobs of both kinds.
 #[inline]
 fn take_blocks<'a, 'b, const N: usize>(
     md5: &mut [Job<'a, 4>],
     sha256: &mut [Job<'b, 8>],
+    count: usize,
 ) -> ([&'a [Block]; N], [&'b [Block]; N]) {
-    let count = (0..N)
-        .map(|lane| md5[lane].blocks.len().min(sha256[lane].blocks.len()))
-        .min()
-        .unwrap_or(0);
     (
         array::from_fn(|lane| md5[lane].take(count)),
         array::from_fn(|lane| sha256[lane].take(count)),

@@ -4,6 +4,7 @@
 //! same word of 4, 8 or 16 streams. [`update_many`] schedules that. A [`Hasher`] keeps the plain chaining value between calls,
 //! so a stream can be hashed alone now and in a lane the next time.
 
+mod costs;
 mod digest;
 mod fast;
 mod lanes;
@@ -18,9 +19,14 @@ mod md5_neon;
 mod md5_sha256;
 #[cfg(target_arch = "x86_64")]
 mod ordering;
+mod pairs;
 mod sha256;
 #[cfg(target_arch = "x86_64")]
+mod sha256_avx2;
+#[cfg(target_arch = "x86_64")]
 mod sha256_avx512;
+#[cfg(target_arch = "x86_64")]
+mod sha256_bmi;
 #[cfg(target_arch = "x86_64")]
 mod sha256_ni;
 mod stream;
@@ -35,10 +41,11 @@ use twox_hash::{XxHash3_64, XxHash3_128, XxHash64};
 pub use digest::Digest;
 pub use fast::FastDigest;
 
-use lanes::Job;
+use costs::KERNELS;
+use lanes::{Job, cheapest};
 use md5::Md5;
 use sha256::Sha256;
-use stream::{BlockHash, Stream};
+use stream::Stream;
 
 /// A hash function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -156,29 +163,31 @@ pub fn digest(algorithm: Algorithm, data: &[u8]) -> Digest {
 /// streams of the same algorithm with some KiB each.
 pub fn update_many(work: &mut [(&mut Hasher, &[u8])]) {
     let (mut md5, mut sha256) = jobs(work);
-    #[cfg(target_arch = "x86_64")]
-    md5_sha256::run(&mut md5, &mut sha256, true);
-    if let ([md5], [sha256]) = (&mut md5[..], &mut sha256[..]) {
-        lanes::alternate::<Md5, Sha256, 4, 8>(md5, sha256);
-    }
-    lanes::run::<Md5, 4>(Md5::lane_kernels(), md5);
-    lanes::run::<Sha256, 8>(Sha256::lane_kernels(), sha256);
+    pairs::run(
+        |md5, sha256| pairs::best(&KERNELS, md5, sha256),
+        &mut md5,
+        &mut sha256,
+    );
+    lanes::run(&KERNELS.md5, md5);
+    lanes::run(&KERNELS.sha256, sha256);
 }
 
 /// [`update_many`] with one kernel of [`lane_kernels`], even for few streams. Other algorithms run without it. For tests and
 /// measurements.
 pub fn update_many_with(kernel: &str, work: &mut [(&mut Hasher, &[u8])]) {
     let (md5, sha256) = jobs(work);
-    lanes::run::<Md5, 4>(&lanes::forced(Md5::lane_kernels(), kernel), md5);
-    lanes::run::<Sha256, 8>(&lanes::forced(Sha256::lane_kernels(), kernel), sha256);
+    lanes::run(&lanes::forced(&KERNELS.md5, kernel), md5);
+    lanes::run(&lanes::forced(&KERNELS.sha256, kernel), sha256);
 }
 
-/// The kernels for many streams on this CPU: algorithm, name, and number of lanes.
+/// The kernels that this CPU can run: algorithm, name, and number of lanes.
 pub fn lane_kernels() -> Vec<(Algorithm, &'static str, usize)> {
-    let md5 = Md5::lane_kernels()
+    let md5 = KERNELS
+        .md5
         .iter()
         .map(|kernel| (Algorithm::Md5, kernel.name, kernel.lanes));
-    let sha256 = Sha256::lane_kernels()
+    let sha256 = KERNELS
+        .sha256
         .iter()
         .map(|kernel| (Algorithm::Sha256, kernel.name, kernel.lanes));
     md5.chain(sha256).collect()
@@ -210,13 +219,26 @@ pub fn is_hmac_sha256(key: &[u8], data: &[u8], tag: &[u8; 32]) -> bool {
     hmac::verify(&hmac::Key::new(hmac::HMAC_SHA256, key), data, tag).is_ok()
 }
 
-/// The widest kernel in use for many streams of `algorithm`.
-pub fn kernel_name(algorithm: Algorithm) -> &'static str {
-    match algorithm {
-        Algorithm::Md5 => lanes::widest(Md5::lane_kernels()),
-        Algorithm::Sha256 => lanes::widest(Sha256::lane_kernels()),
-        _ => "one stream",
-    }
+/// The kernels in use, as `purpose:kernels`. Each list begins with the kernel for one stream, and ends with that for 32.
+pub fn kernel_names() -> [String; 3] {
+    let list = |purpose: &str, best: &dyn Fn(usize) -> Option<&'static str>| {
+        let mut names: Vec<&str> = (1..=32)
+            .map(|streams| best(streams).unwrap_or("separate"))
+            .collect();
+        names.dedup();
+        format!("{purpose}:{}", names.join("/"))
+    };
+    [
+        list("md5", &|streams| {
+            Some(cheapest(&KERNELS.md5, streams)?.0.name)
+        }),
+        list("sha256", &|streams| {
+            Some(cheapest(&KERNELS.sha256, streams)?.0.name)
+        }),
+        list("md5+sha256", &|streams| {
+            Some(pairs::best(&KERNELS, streams, streams)?.name)
+        }),
+    ]
 }
 
 #[cfg(test)]

@@ -1,13 +1,11 @@
 //! SHA-256 (FIPS 180-4), one stream.
 
-use std::sync::OnceLock;
-
-use super::lanes::LaneKernel;
+use super::lanes::{LaneKernel, single};
 #[cfg(target_arch = "x86_64")]
 use super::lanes::{RunLanes, gather};
 use super::stream::{Block, BlockHash};
 #[cfg(target_arch = "x86_64")]
-use super::{sha256_avx512, sha256_ni};
+use super::{sha256_avx2, sha256_avx512, sha256_bmi, sha256_ni};
 
 pub(super) struct Sha256;
 
@@ -24,35 +22,67 @@ impl BlockHash<8> for Sha256 {
     ];
     const BIG_ENDIAN: bool = true;
 
-    /// Uses the `sha2` crate, which has SHA instructions for x86-64 and AArch64.
     fn compress(state: &mut [u32; 8], blocks: &[Block]) {
-        sha2::block_api::compress256(state, blocks);
+        #[cfg(target_arch = "x86_64")]
+        if blocks.len() >= sha256_avx2::LANES && prefers_bmi() {
+            // SAFETY: the processor has AVX2, BMI1 and BMI2.
+            return unsafe { sha256_bmi::compress(state, blocks) };
+        }
+        // aws-lc's assembler code hashes a block before it looks at the count.
+        if !blocks.is_empty() {
+            // SAFETY: the function updates 8 words, and reads `blocks.len()` blocks of 64 bytes.
+            unsafe {
+                aws_lc_sys::SHA256_TransformBlocks(
+                    state.as_mut_ptr(),
+                    blocks.as_ptr().cast(),
+                    blocks.len(),
+                )
+            }
+        }
     }
 
-    fn lane_kernels() -> &'static [LaneKernel<8>] {
-        static KERNELS: OnceLock<Vec<LaneKernel<8>>> = OnceLock::new();
-        KERNELS.get_or_init(detect_kernels)
+    fn lane_kernels() -> Vec<LaneKernel<8>> {
+        detect_kernels()
     }
 }
 
-/// The kernels of this CPU. `from` was measured on Zen 5.
+/// aws-lc uses the SHA instructions, but has no code for AVX2.
+#[cfg(target_arch = "x86_64")]
+fn prefers_bmi() -> bool {
+    !sha256_ni::is_available() && sha256_bmi::is_available()
+}
+
 #[cfg(target_arch = "x86_64")]
 fn detect_kernels() -> Vec<LaneKernel<8>> {
     let mut kernels = Vec::new();
-    let has_sha_instructions = sha256_ni::is_available();
-    if has_sha_instructions {
+    if !prefers_bmi() {
+        kernels.push(single::<Sha256, 8>("aws-lc"));
+    }
+    if sha256_bmi::is_available() {
+        let run: RunLanes<8> = |jobs, count| {
+            let blocks = jobs[0].take(count);
+            // SAFETY: the processor has AVX2, BMI1 and BMI2.
+            unsafe { sha256_bmi::compress(jobs[0].state, blocks) }
+        };
+        kernels.push(LaneKernel::new("bmi2", 1, run));
+    }
+    if sha256_ni::is_available() {
         // SAFETY: the processor has the SHA extensions, SSE4.1 and SSSE3.
         let run: RunLanes<8> = |jobs, blocks| {
             gather(jobs, blocks, |state, lanes| unsafe {
                 sha256_ni::compress(state, lanes)
             })
         };
-        kernels.push(LaneKernel {
-            name: "sha-ni-x2",
-            lanes: 2,
-            from: 2,
-            run,
-        });
+        kernels.push(LaneKernel::new("sha-ni-x2", 2, run));
+    }
+    if sha256_avx2::is_available() {
+        // SAFETY: the processor has AVX2.
+        let run: RunLanes<8> = |jobs, blocks| {
+            gather(jobs, blocks, |state, lanes| unsafe {
+                sha256_avx2::compress(state, lanes)
+            })
+        };
+        kernels.push(LaneKernel::new("avx2-x8", sha256_avx2::LANES, run));
     }
     if sha256_avx512::is_available() {
         // SAFETY: the processor has AVX-512F and AVX-512BW.
@@ -61,20 +91,14 @@ fn detect_kernels() -> Vec<LaneKernel<8>> {
                 sha256_avx512::compress(state, lanes)
             })
         };
-        let from = if has_sha_instructions { 9 } else { 3 };
-        kernels.push(LaneKernel {
-            name: "avx512-x16",
-            lanes: 16,
-            from,
-            run,
-        });
+        kernels.push(LaneKernel::new("avx512-x16", 16, run));
     }
     kernels
 }
 
 #[cfg(not(target_arch = "x86_64"))]
 fn detect_kernels() -> Vec<LaneKernel<8>> {
-    Vec::new()
+    vec![single::<Sha256, 8>("aws-lc")]
 }
 
 /// The round constants: fractional parts of the cube roots of the first 64 primes.

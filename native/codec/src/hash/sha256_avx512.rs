@@ -8,11 +8,12 @@ use super::ordering::summed_512;
 use super::sha256::K;
 use super::stream::Block;
 use super::transpose::words_of_16;
+use crate::cpu::{self, Feature};
 
 pub(super) const LANES: usize = 16;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx512f") && is_x86_feature_detected!("avx512bw")
+    cpu::has(&[Feature::Avx512f, Feature::Avx512bw])
 }
 
 /// Folds the blocks of the lanes, all of one length, into the chaining values `state[word][lane]`.

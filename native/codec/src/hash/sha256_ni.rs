@@ -5,11 +5,12 @@ use std::arch::x86_64::*;
 
 use super::sha256::K;
 use super::stream::Block;
+use crate::cpu::{self, Feature};
 
 pub(super) const LANES: usize = 2;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("sha")
+    cpu::has(&[Feature::Sha])
         && is_x86_feature_detected!("sse4.1")
         && is_x86_feature_detected!("ssse3")
 }

@@ -18,8 +18,8 @@ pub(super) trait BlockHash<const W: usize>: 'static {
     /// Folds `blocks` into `state`, one after the other.
     fn compress(state: &mut [u32; W], blocks: &[Block]);
 
-    /// Kernels for many streams on this CPU, narrowest first.
-    fn lane_kernels() -> &'static [LaneKernel<W>];
+    /// The kernels that this CPU can run, narrowest first.
+    fn lane_kernels() -> Vec<LaneKernel<W>>;
 }
 
 pub(super) struct Stream<H, const W: usize> {

@@ -218,32 +218,46 @@ fn one_md5_beside_one_sha256() {
     }
 }
 
-#[cfg(target_arch = "x86_64")]
 #[test]
 fn any_number_of_md5_streams_beside_sha256_streams() {
-    let data: Vec<u8> = (0..5000usize).map(|i| (i % 251) as u8).collect();
+    let data: Vec<u8> = (0..80_000usize).map(|i| (i % 251) as u8).collect();
     // Each stream has bytes and a length of its own.
-    let message = |stream: usize| &data[stream * 7..][..700 + stream * 193 % 2000];
-    for (streams, may_use_vectors) in
-        (1..=25).flat_map(|streams| [(streams, false), (streams, true)])
+    let message = |stream: usize| &data[stream * 7..][..700 + stream * 19_301 % 70_000];
+    for (streams, kernel) in
+        (1..=25).flat_map(|streams| KERNELS.pairs.iter().map(move |kernel| (streams, kernel)))
     {
         let kinds = [Algorithm::Md5, Algorithm::Sha256].into_iter().cycle();
         let mut hashers: Vec<Hasher> = kinds.take(2 * streams).map(Hasher::new).collect();
         let mut work: Vec<(&mut Hasher, &[u8])> =
             hashers.iter_mut().zip((0..).map(message)).collect();
         let (mut md5, mut sha256) = jobs(&mut work);
-        md5_sha256::run(&mut md5, &mut sha256, may_use_vectors);
-        lanes::run::<Md5, 4>(&[], md5);
-        lanes::run::<Sha256, 8>(&[], sha256);
+        let choose = |md5: usize, sha256| (md5.min(sha256) >= kernel.lanes).then_some(kernel);
+        pairs::run(choose, &mut md5, &mut sha256);
+        lanes::run(&KERNELS.md5, md5);
+        lanes::run(&KERNELS.sha256, sha256);
         for (stream, hasher) in hashers.into_iter().enumerate() {
             let expected = reference(hasher.algorithm(), message(stream));
             assert_eq!(
                 *hasher.finish(),
                 expected,
-                "stream {stream} of {streams} pairs"
+                "stream {stream} of {streams} pairs, {}",
+                kernel.name
             );
         }
     }
+}
+
+#[test]
+fn a_wide_kernel_is_chosen_once_enough_streams_share_its_cost() {
+    let kernels = [(1, 10.0), (8, 25.0), (16, 40.0)].map(|(lanes, cost)| lanes::Kernel {
+        name: "",
+        lanes,
+        cost,
+        run: (),
+    });
+    let lanes = [0, 1, 2, 3, 12, 13, 99]
+        .map(|streams| cheapest(&kernels, streams).map_or(0, |(kernel, _)| kernel.lanes));
+    assert_eq!(lanes, [0, 1, 1, 8, 8, 16, 16]);
 }
 
 /// Streams of random lengths, hashed in random chunks. In each step every stream gets some bytes: alone, together with the

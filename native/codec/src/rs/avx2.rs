@@ -6,13 +6,14 @@ use std::arch::x86_64::*;
 use super::field::NibbleTable;
 use super::kernel::{Coefficients, ROWS_AT_ONCE};
 use super::scalar;
+use crate::cpu::{self, Feature};
 
 const VECTOR_BYTES: usize = 32;
 /// Two vectors per step, which share the loads of the tables.
 const STEP_BYTES: usize = 2 * VECTOR_BYTES;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("avx2")
+    cpu::has(&[Feature::Avx2])
 }
 
 /// See [`Coefficients::multiply`], which checks counts and lengths.

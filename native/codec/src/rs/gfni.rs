@@ -3,15 +3,14 @@
 use std::arch::x86_64::*;
 
 use super::kernel::{Coefficients, ROWS_AT_ONCE};
+use crate::cpu::{self, Feature};
 
 const VECTOR_BYTES: usize = 64;
 /// Two vectors per step hide the latency of the accumulation.
 const STEP_BYTES: usize = 2 * VECTOR_BYTES;
 
 pub(super) fn is_available() -> bool {
-    is_x86_feature_detected!("gfni")
-        && is_x86_feature_detected!("avx512f")
-        && is_x86_feature_detected!("avx512bw")
+    cpu::has(&[Feature::Gfni, Feature::Avx512f, Feature::Avx512bw])
 }
 
 /// See [`Coefficients::multiply`], which checks counts and lengths.
