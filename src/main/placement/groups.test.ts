@@ -57,6 +57,7 @@ function rig(
           rows.set(made.id, made)
           return Promise.resolve({ ...made })
         },
+        openMany: () => Promise.resolve([]),
         get: (id) => {
           seen.lookups++
           const row = rows.get(id)

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 import { AnvilError } from '../../shared/errors.ts'
-import type { BlobId, PgId } from '../../shared/ids.ts'
+import type { BlobId, DriveId, PgId } from '../../shared/ids.ts'
 import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, MIB, PLACEMENT_SLOTS } from '../../shared/limits.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
 import { nativeErrorKind, type Native } from '../../shared/native.ts'
@@ -19,6 +19,7 @@ import { chooseClassPlan } from './class-plan.ts'
 import { RegionSlots, type ClassSlots } from './class-slots.ts'
 import type { ErasureCode, PlacementDrive, PlacementPlan } from './erasure-code.ts'
 import type { DriveSpace } from './full-copies.ts'
+import { LaneCache, type GroupLookup } from './lane-cache.ts'
 import { ReencodingReserve } from './reencoding-reserve.ts'
 import type { GroupShape } from './slots.ts'
 
@@ -45,7 +46,7 @@ export interface DriveView {
 }
 
 export interface PlacementOptions {
-  metadata: MetadataPart<{ groups: 'open' | 'get' | 'seal' }>
+  metadata: MetadataPart<{ groups: 'open' | 'openMany' | 'get' | 'seal' }>
   native: Pick<Native, 'setPg' | 'forgetPg'>
   view(): DriveView
   erasureCode: 'auto' | ErasureCode
@@ -69,20 +70,10 @@ export interface GroupLease {
   release(): void
 }
 
-/** A node spreads new blobs over 256 "lanes" by their ids (slots.ts). This caches the open group of one lane. */
-interface Lane {
-  /** The cache key: the code and drives that the group was looked up for. If they change, it is looked up again. */
-  members: string
-  /** The lookup's result. It is null if a group of full copies cannot be opened, because an older node still runs. */
-  group: Promise<PlacementGroup | null>
-  /** The id of the group, or null while the lookup is still running. */
-  id: PgId | null
-}
-
 /** The open groups of one storage class. */
 interface Lanes {
-  /** First one entry per lane for the erasure code, then one per lane for full copies. */
-  open: (Lane | undefined)[]
+  coded: LaneCache
+  copies: LaneCache
   /** The lane that the small blobs of this moment share, and how much it has taken. */
   shared: { lane: number; blobs: number; bytes: number }
 }
@@ -188,15 +179,20 @@ export class PlacementGroups {
     // In a nearly full region, refuse the upload if re-encoding needs the space to shrink full copies. With k = 1, the
     // erasure code is as large as full copies, so there is nothing to shrink.
     if (this.space.isNearlyFull && (this.code?.k ?? 1) > 1) await this.#reserve?.admitUpload()
-    return this.takeBySize(blobId, bytes, storageClass)
+    return this.takeBySize(blobId, bytes, storageClass, true)
   }
 
-  /** Like `take`, but a small blob gets a group of full copies if its drives have the space. */
-  async takeBySize(blobId: BlobId, bytes: number, storageClass: string): Promise<GroupLease> {
+  /**
+   * Like `take`, but a small blob gets a group of full copies if its drives have the space.
+   * @param opensAhead whether a burst of such calls opens the groups of all lanes
+   */
+  async takeBySize(blobId: BlobId, bytes: number, storageClass: string, opensAhead = false): Promise<GroupLease> {
     const isSmall = bytes >= 0 && bytes <= (this.#options.fullCopies?.maxBytes ?? 0)
     const group =
-      isSmall && this.usesFullCopies ? await this.#fullCopiesOf(this.slots.of(storageClass), blobId, bytes) : null
-    return group === null ? this.take(blobId, storageClass) : this.#lease(group)
+      isSmall && this.usesFullCopies
+        ? await this.#fullCopiesOf(this.slots.of(storageClass), blobId, bytes, opensAhead)
+        : null
+    return this.#lease(group ?? (await this.#codedOf(this.slots.of(storageClass), laneOf(blobId), opensAhead)))
   }
 
   /**
@@ -215,14 +211,9 @@ export class PlacementGroups {
    * @throws AnvilError InsufficientRedundancy, MetadataUnavailable
    */
   async take(blobId: BlobId, storageClass = STANDARD, drives?: readonly PlacementDrive[]): Promise<GroupLease> {
-    const slots = (drives === undefined ? this.slots : this.#slotsOf(drives)).of(storageClass)
-    const { k, m } = this.#allowed(slots.plan)
     const lane = laneOf(blobId)
-    const members = [...slots.winners(lane)] as PlacementGroup['members']
-    const open = async (): Promise<PlacementGroup> =>
-      this.#learn(await this.#options.metadata.groups.open(k, m, members, slots.name))
-    if (drives !== undefined) return this.#lease(await open())
-    return this.#lease((await this.#openOf(this.#lanesOf(slots), lane, `${k}+${m} ${members.join()}`, open))!)
+    if (drives === undefined) return this.#lease(await this.#codedOf(this.slots.of(storageClass), lane, false))
+    return this.#lease(await this.#openCoded(this.#slotsOf(drives).of(storageClass), lane))
   }
 
   /**
@@ -284,12 +275,7 @@ export class PlacementGroups {
 
   /** Drops sealed groups from the cache of open groups, so that no upload begins in them. Without `ids`, drops all. */
   leave(ids?: ReadonlySet<PgId>): void {
-    for (const lanes of this.#lanes.values()) {
-      for (const [lane, open] of lanes.open.entries()) {
-        // Also drop lookups that still run (`id` is null): they may return a group that has just been sealed.
-        if (open !== undefined && (open.id === null || ids?.has(open.id) !== false)) lanes.open[lane] = undefined
-      }
-    }
+    for (const { coded, copies } of this.#lanes.values()) for (const cache of [coded, copies]) cache.drop(ids)
   }
 
   /** Call it when a write to a group has failed. If a drive knows a newer generation, the group is not open any more. */
@@ -337,7 +323,10 @@ export class PlacementGroups {
   #lanesOf({ name }: ClassSlots): Lanes {
     let lanes = this.#lanes.get(name)
     if (lanes === undefined)
-      this.#lanes.set(name, (lanes = { open: [], shared: { lane: 0, blobs: Infinity, bytes: 0 } }))
+      this.#lanes.set(
+        name,
+        (lanes = { coded: new LaneCache(), copies: new LaneCache(), shared: { lane: 0, blobs: Infinity, bytes: 0 } }),
+      )
     return lanes
   }
 
@@ -378,7 +367,7 @@ export class PlacementGroups {
    */
   #sharedLane(lanes: Lanes, blobId: BlobId, bytes: number): number {
     const { shared } = lanes
-    const id = lanes.open[PLACEMENT_SLOTS + shared.lane]?.id
+    const id = lanes.copies.idOf(shared.lane)
     // The id is null while the group is looked up for an upload.
     const isUsed = id === null || (id !== undefined && this.#inUse.has(id))
     if (!isUsed || shared.blobs >= SHARED_LANE.blobs || shared.bytes >= SHARED_LANE.bytes)
@@ -392,15 +381,13 @@ export class PlacementGroups {
    * Returns the open group in which a small blob is stored as full copies. Returns null if full copies cannot be used
    * now. The caller then uses the erasure code.
    */
-  #fullCopiesOf(slots: ClassSlots, blobId: BlobId, bytes: number): Promise<PlacementGroup | null> | null {
+  #fullCopiesOf(slots: ClassSlots, blobId: BlobId, bytes: number, opensAhead: boolean): GroupLookup | null {
     this.#allowed(slots.plan)
     const lanes = this.#lanesOf(slots)
     const lane = this.#sharedLane(lanes, blobId, bytes)
-    const members = slots.fullCopies(lane)
-    if (members === null || this.#space.isNearlyFull) return null
-    if (members.some((driveId) => this.#space.noNewCopies.has(driveId))) return null
-    if (monotonicMs() < this.#noCopiesBeforeMs) return null
-    return this.#openOf(lanes, PLACEMENT_SLOTS + lane, members.join(), async () => {
+    const members = this.#membersOf(slots, true, lane)
+    if (members === null || monotonicMs() < this.#noCopiesBeforeMs) return null
+    return this.#openOf(slots, lane, { fullCopies: true, opensAhead }, async () => {
       const { groups } = this.#options.fullCopies!.metadata
       const group = await groups.openFullCopies([...members] as PlacementGroup['members'], slots.name)
       if (group !== null) return this.#learn(group)
@@ -409,20 +396,64 @@ export class PlacementGroups {
     })
   }
 
-  /** Returns the lane's cached open group. Calls `lookUp` if there is none, or if the `wanted` drives have changed. */
-  #openOf({ open: lanes }: Lanes, lane: number, wanted: string, lookUp: () => Lane['group']): Lane['group'] {
-    const known = lanes[lane]
-    if (known?.members === wanted) return known.group
-    const open: Lane = { members: wanted, group: lookUp(), id: null }
-    lanes[lane] = open
-    // Do not cache a lookup that fails or finds no group, so that the next upload of this lane tries again.
-    const forget = (): void => {
-      if (lanes[lane] === open) lanes[lane] = undefined
+  async #codedOf(slots: ClassSlots, lane: number, opensAhead: boolean): Promise<PlacementGroup> {
+    this.#allowed(slots.plan)
+    return (await this.#openOf(slots, lane, { fullCopies: false, opensAhead }, () => this.#openCoded(slots, lane)))!
+  }
+
+  async #openCoded(slots: ClassSlots, lane: number): Promise<PlacementGroup> {
+    const { k, m } = this.#allowed(slots.plan)
+    const members = [...slots.winners(lane)] as PlacementGroup['members']
+    return this.#learn(await this.#options.metadata.groups.open(k, m, members, slots.name))
+  }
+
+  /** The drives of a lane's group. null if the lane cannot have full copies now. */
+  #membersOf(slots: ClassSlots, fullCopies: boolean, lane: number): readonly string[] | null {
+    if (!fullCopies) return slots.winners(lane)
+    const members = slots.fullCopies(lane)
+    if (members === null || this.#space.isNearlyFull) return null
+    return members.some((driveId) => this.#space.noNewCopies.has(driveId)) ? null : members
+  }
+
+  /** Returns the lane's cached open group. Calls `lookUp` if there is none, or if the lane's drives have changed. */
+  async #openOf(
+    slots: ClassSlots,
+    lane: number,
+    { fullCopies, opensAhead }: { fullCopies: boolean; opensAhead: boolean },
+    lookUp: () => GroupLookup,
+  ): GroupLookup {
+    const cache = this.#lanesOf(slots)[fullCopies ? 'copies' : 'coded']
+    const key = cacheKey(slots, this.#membersOf(slots, fullCopies, lane)!)
+    if (opensAhead && cache.get(lane, key) === undefined && cache.countMiss())
+      this.#openAllLanes(slots, fullCopies, cache)
+    const cached = cache.get(lane, key)
+    const group = cached === undefined ? null : await cached
+    if (group !== null) return group
+    const lookup = lookUp()
+    cache.set(lane, key, lookup)
+    return lookup
+  }
+
+  /** Starts one lookup for all lanes that have no cached group. */
+  #openAllLanes(slots: ClassSlots, fullCopies: boolean, cache: LaneCache): void {
+    const missing = Array.from({ length: PLACEMENT_SLOTS }).flatMap((_, lane) => {
+      const members = this.#membersOf(slots, fullCopies, lane) as readonly DriveId[] | null
+      return members === null || cache.get(lane, cacheKey(slots, members)) !== undefined ? [] : { lane, members }
+    })
+    const { k, m } = slots.plan!
+    const memberLists = missing.map(({ members }) => members)
+    const opened = this.#options.metadata.groups
+      .openMany({ k: fullCopies ? 1 : k, m, fullCopies, storageClass: slots.name, memberLists })
+      .then((groups) => new Map(groups.map((group) => [group.members.join(), this.#learn(group)])))
+    for (const { lane, members } of missing) {
+      const lookup = opened.then((groups) => groups.get(members.join()) ?? null)
+      cache.set(lane, cacheKey(slots, members), lookup)
     }
-    open.group.then((group) => (group === null ? forget() : void (open.id = group.id)), forget)
-    return open.group
   }
 }
+
+/** The parity and the members imply k. */
+const cacheKey = ({ plan }: ClassSlots, members: readonly string[]): string => `${plan!.m} ${members.join()}`
 
 const laneOf = (blobId: BlobId): number => Number.parseInt(blobId.slice(24, 28), 16) % PLACEMENT_SLOTS
 

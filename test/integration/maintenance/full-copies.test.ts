@@ -2,6 +2,7 @@
 // @set safety
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, test, type TestContext } from 'node:test'
+import { EMPTY } from '../../../src/main/metadata/region/drives.ts'
 import type { Bucket } from '../../../src/main/directory/contract.ts'
 import { groupUpkeep } from '../../../src/main/maintenance/collection/groups-upkeep.ts'
 import { reencoding, type ReencodingOptions } from '../../../src/main/maintenance/moves/reencoding.ts'
@@ -250,4 +251,43 @@ test('no group of full copies is opened while a node of an older version runs', 
   await nodes.releaseLease(HERE, 'old')
   assert.ok(await nodes.renewLease(HERE, 'new', 600_000, null))
   assert.equal((await groups.openFullCopies(rig.online().slice(0, 3)))?.fullCopies, true)
+})
+
+test('a thousand uploads open their groups in fewer than ten transactions', async () => {
+  const { groups } = rig.thread()
+  for (const [size, k] of [
+    [2 * LIMIT, 4],
+    [LIMIT, 1],
+  ] as const) {
+    await rig.database.sql('UPDATE placement_groups SET state = 1')
+    ;(await groups.takeForUpload(newBlobId(), size)).release()
+    const leases = await Promise.all(Array.from({ length: 1000 }, () => groups.takeForUpload(newBlobId(), size)))
+    for (const { group, release } of leases) {
+      assert.equal(group.k, k)
+      release()
+    }
+    const { length } = await rig.database.sql('SELECT DISTINCT changed_by FROM placement_groups WHERE state = 0')
+    assert.ok(length > 0 && length < 10, `${length} transactions`)
+  }
+})
+
+test('a batch opens no group that needs a special case', async () => {
+  const { groups, nodes } = rig.metadata
+  const members = rig.online().slice(0, 3)
+  const batch = { k: 1, m: 2, fullCopies: true, storageClass: 'STANDARD', memberLists: [members] }
+  await nodes.register({ nodeId: HERE, addrs: [], grpcAddr: '', zone: '', version: '' }, 0)
+  for (const [change, undo] of [
+    [`restore_state SET server = '-' || server`, 'restore_state SET server = substr(server, 2)'],
+    ['regional_marker SET timeline = timeline - 1', 'regional_marker SET timeline = timeline + 1'],
+    [`nodes SET process_id = 'old', lease_until_ms = ${Date.now() + 600_000}`, 'nodes SET process_id = NULL'],
+    ['drives SET state = 1', 'drives SET state = 0'],
+    [`drives SET drain = ${EMPTY}`, 'drives SET drain = 0'],
+  ]) {
+    await groups.seal((await groups.openFullCopies(members))!.id)
+    await rig.database.sql(`UPDATE ${change}`)
+    assert.deepEqual(await groups.openMany(batch), [], change)
+    await rig.database.sql(`UPDATE ${undo}`)
+    assert.equal((await groups.openMany(batch)).length, 1, undo)
+  }
+  assert.deepEqual(await groups.openMany({ ...batch, fullCopies: false }), [], 'large blobs among full copies')
 })

@@ -108,3 +108,25 @@ test('no group is opened on lost drives only, as a removed node would while it s
   // A node that has not heard of the loss yet may go on: its data survives the loss of these two drives.
   await t.metadata.groups.open(4, 2, [...own.slice(0, 2), ...others])
 })
+
+test('many groups are opened at once, also by two nodes, in each class and for full copies', async () => {
+  await t.group()
+  const other = await t.another()
+  for (const storageClass of ['STANDARD', 'GLACIER'])
+    for (const fullCopies of [false, true]) {
+      const memberLists = Array.from({ length: 50 }, () => drives(3))
+      const batch = { k: 1, m: 2, fullCopies, storageClass, memberLists }
+      const [mine, others] = await Promise.all([
+        t.metadata.groups.openMany({ ...batch, memberLists: [...memberLists, memberLists[0]!] }),
+        other.groups.openMany({ ...batch, memberLists: memberLists.toReversed() }),
+      ])
+      assert.deepEqual(new Set(mine.map(({ members }) => members)), new Set(memberLists))
+      assert.deepEqual(new Set(mine), new Set(others))
+      const { members } = mine[0]!
+      const { groups } = t.metadata
+      assert.deepEqual(
+        await (fullCopies ? groups.openFullCopies(members, storageClass) : groups.open(1, 2, members, storageClass)),
+        mine[0],
+      )
+    }
+})

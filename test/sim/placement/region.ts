@@ -47,6 +47,7 @@ export class Region {
     const table = {
       open: (k: number, m: number, members: DriveId[], storageClass = 'STANDARD') =>
         Promise.resolve(this.#find(k, m, members, storageClass)),
+      openMany: () => Promise.reject(new Error('only uploads open groups ahead, and the simulation has none')),
       get: (id: PgId) => Promise.resolve(this.groups.get(id) ?? null),
       seal: (id: PgId) => Promise.resolve(this.seal(id)),
     }

@@ -7,7 +7,8 @@ import { CLOCK_MS } from '../commit/references.ts'
 import { TIMELINE } from './identity.ts'
 import { DOUBT_LACKING_STAMP } from './verdicts.ts'
 
-const SERVER = `extract(epoch FROM pg_postmaster_start_time()) || '/' || 'restore_state'::regclass::oid`
+/** SQL for a text that changes when Postgres restarts, or when the database is loaded from a dump. */
+export const SERVER = `extract(epoch FROM pg_postmaster_start_time()) || '/' || 'restore_state'::regclass::oid`
 
 /**
  * SQL that advances a sequence to the time in milliseconds. Ids are used more slowly than that, so no other copy of the

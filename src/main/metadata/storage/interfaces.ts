@@ -110,6 +110,11 @@ export interface GroupTable {
    */
   openFullCopies(members: DriveId[], storageClass?: string): Promise<PlacementGroup | null>
   /**
+   * Opens many groups at once, and returns them in any order. It may leave some out. Ask `open` or `openFullCopies` for
+   * those, which handle the special cases.
+   */
+  openMany(batch: GroupBatch): Promise<PlacementGroup[]>
+  /**
    * Returns the approximate total size of the blobs that are stored as full copies, or null if no such blob is in use.
    */
   fullCopiesLeft(): Promise<number | null>
@@ -304,4 +309,9 @@ export interface ExportHoldTable {
   keepFormerMembers(pgId: PgId): Promise<boolean>
   /** Ends all holds, and returns how many there were. */
   endAll(): Promise<number>
+}
+
+/** Groups that differ only in their drives. */
+export interface GroupBatch extends Pick<PlacementGroup, 'k' | 'm' | 'fullCopies' | 'storageClass'> {
+  memberLists: readonly (readonly DriveId[])[]
 }

@@ -18,7 +18,9 @@ import type {
 import { EMPTY } from '../region/drives.ts'
 import { requireIdentity, TIMELINE } from '../region/identity.ts'
 import { skipGroupIdsAfterRestart } from '../region/restores.ts'
+import { NODE_WITHOUT_FULL_COPIES, OPEN_IN_CLASS, openBatch } from './group-batches.ts'
 import { CLOSED } from './group-lock.ts'
+import type { GroupBatch } from './interfaces.ts'
 import { DELETED_KEPT_MS, KnownGroups, PAGE } from './known-groups.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { CLOCK_MS, NOW_MS } from '../commit/references.ts'
@@ -29,8 +31,6 @@ import type { FullCopyBytes } from './data-moves-model.ts'
 import { belowFull, blobsOf, withoutDrives } from './weak-groups.ts'
 
 const STATES: PgState[] = ['open', 'sealed', 'closed']
-/** The state of an open group of another class than STANDARD (migration 0039_storage_classes). */
-const OPEN_IN_CLASS = -1
 /**
  * A group's generation is its version number. Nodes and drives see it as timeline * GENERATION_SPAN + the stored value.
  * The timeline is a number of the database that grows with each failover of Postgres. So after a failover, every
@@ -227,11 +227,13 @@ export class PlacementGroups implements GroupTable {
     const shape = { k: 1, m: members.length - 1, members, fullCopies: true, storageClass }
     const open = await findOpen(pool, shape)
     if (open !== null) return open
-    const older = await pool.query(
-      `SELECT 1 FROM nodes WHERE process_id IS NOT NULL AND lease_until_ms >= ${CLOCK_MS}
-         AND full_copies_process_id IS DISTINCT FROM process_id LIMIT 1`,
-    )
+    const older = await pool.query(NODE_WITHOUT_FULL_COPIES)
     return older.length > 0 ? null : this.#make(shape)
+  }
+
+  async openMany(batch: GroupBatch): Promise<PlacementGroup[]> {
+    const rows = await openBatch<Row>(this.#requests.pool, batch, COLUMNS)
+    return rows.map(groupOf)
   }
 
   async fullCopiesLeft(): Promise<number | null> {
