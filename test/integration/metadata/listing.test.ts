@@ -260,3 +260,18 @@ test('a search by tags looks through a limited number of keys for each page, and
   })
   assert.deepEqual((await search('', 1000, { kind: 'note', by: 'bob' })).found, [])
 })
+
+test('objects between long runs of small folders keep their sizes, wherever a chunk ends', async () => {
+  const name = (number: number) => `p/${String(number).padStart(3, '0')}`
+  const folders = Array.from({ length: 400 }, (_, i) => [`${name(i)}/a`, `${name(i)}/b`]).flat()
+  const keys = [...folders, ...[40, 300, 301, 400].map(name)]
+  const bucketId = await fill(keys)
+  const { size } = inlineRecord(bucketId, name(0))
+  for (const first of [0, 6, 7, 8, 41, 139, 267, 302, 367])
+    for (const limit of [3, 100, 1000]) {
+      const question = { prefix: 'p/', delimiter: '/', after: `${name(first)}/`, limit }
+      const { entries, truncated } = await t.metadata.objects.list({ bucketId, ...question })
+      assert.deepEqual({ entries: entries.map(nameOf), truncated }, modelOf(keys, question), JSON.stringify(question))
+      for (const entry of entries) if (entry.kind === 'object') assert.equal(entry.size, size)
+    }
+})

@@ -1,11 +1,12 @@
 /**
  * Lists current objects. A page begins as a range scan, and this code groups the keys into common prefixes. If most
- * keys fall into prefixes, it switches to a skip scan, in which the database jumps past each prefix.
+ * keys fall into prefixes, it switches to a skip scan, in which the database jumps past each prefix. After a chunk
+ * with nothing but prefixes, the range scan reads only the keys.
  *
  * An entry is a key or a common prefix. A common prefix is a key up to and including the first delimiter after the
  * requested prefix. A page has only entries greater than `after`, in the order of `COLLATE "C"`.
  */
-import { AnvilError } from '../../../shared/errors.ts'
+import { AnvilError, assert } from '../../../shared/errors.ts'
 import { MAX_SEARCHED_KEYS } from '../../../shared/limits.ts'
 import type { ListEntry, ListPage, ListRequest } from '../contract.ts'
 import { after as following, compareKeys, isStorable, successor } from './keys.ts'
@@ -26,6 +27,8 @@ const SKIP_BELOW = 0.25
 
 const LISTED = selection('key', 'size', 'etag', 'modified_ms', 'storage_class', 'checksum')
 type Row = ReturnType<typeof LISTED.read>
+const KEY = selection('key')
+type KeyRow = Pick<Row, 'key'>
 
 export class Listing {
   readonly #pool: Pool
@@ -49,6 +52,7 @@ export class Listing {
     let chunkRows = bounds.delimiter === '' ? wanted : Math.min(wanted, FIRST_CHUNK_ROWS)
     const skipTo = bounds.delimiter === '' ? null : successor(bounds.delimiter)
     let skip = false
+    let keysOnly = false
     while (from !== null && entries.length < wanted) {
       if (skip && skipTo !== null) {
         const asked = Math.min(wanted - entries.length, SKIP_ENTRIES)
@@ -60,11 +64,17 @@ export class Listing {
         skip = prefixes > rows.length * SKIP_BELOW
         continue
       }
-      const rows = await this.#range(bucketId, from, upper, chunkRows)
+      const read: (Row | KeyRow)[] = await this.#range(keysOnly, bucketId, from, upper, chunkRows)
+      const firstObject = read.findIndex(
+        ({ key }) => bounds.delimiter === '' || !key.includes(bounds.delimiter, prefix.length),
+      )
+      // An object needs its other columns, so the next chunk reads it again.
+      const rows: (Row | KeyRow)[] = keysOnly && firstObject >= 0 ? read.slice(0, firstObject) : read
       const before = entries.length
-      from = fold(rows, bounds.delimiter, prefix, entries, wanted)
-      if (rows.length < chunkRows) from = null
+      if (rows.length > 0) from = fold(rows, bounds.delimiter, prefix, entries, wanted)
+      if (rows.length === read.length && read.length < chunkRows) from = null
       skip = entries.length - before < rows.length * SKIP_BELOW
+      keysOnly = firstObject < 0
       chunkRows = Math.min(chunkRows * 4, MAX_CHUNK_ROWS)
     }
     const truncated = entries.length > limit
@@ -119,18 +129,22 @@ export class Listing {
     }
   }
 
-  #range(bucketId: number, from: string, upper: string | null, rows: number): Promise<Row[]> {
+  #range(
+    keysOnly: boolean,
+    bucketId: number,
+    from: string,
+    upper: string | null,
+    rows: number,
+  ): Promise<(Row | KeyRow)[]> {
+    const [wanted, name] = keysOnly ? [KEY, 'list-keys'] : [LISTED, 'list']
+    const select = `SELECT ${wanted.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2`
     return upper === null
-      ? this.#rows(
-          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 ORDER BY key LIMIT $3`,
-          [bucketId, from, rows],
-          'list',
-        )
-      : this.#rows(
-          `SELECT ${LISTED.columns} FROM ${this.#table} WHERE bucket_id = $1 AND key >= $2 AND key < $3
-           ORDER BY key LIMIT $4`,
+      ? this.#pool.objects(wanted, `${select} ORDER BY key LIMIT $3`, [bucketId, from, rows], `${name} ${this.#table}`)
+      : this.#pool.objects(
+          wanted,
+          `${select} AND key < $3 ORDER BY key LIMIT $4`,
           [bucketId, from, upper, rows],
-          'list-within',
+          `${name}-within ${this.#table}`,
         )
   }
 
@@ -148,7 +162,8 @@ export class Listing {
     const at = 'strpos(substr(o.key, $3), $4) AS at'
     const values: unknown[] = [bucketId, from, Array.from(prefix).length + 1, delimiter, skipTo, entries]
     if (upper !== null) values.push(upper)
-    return this.#rows(
+    return this.#pool.objects(
+      LISTED,
       `WITH RECURSIVE walk AS (
          (
            SELECT 1 AS n, ${columnsOf('o')}, ${at} FROM ${this.#table} AS o
@@ -165,12 +180,8 @@ export class Listing {
        )
        SELECT ${LISTED.columns} FROM walk ORDER BY n`,
       values,
-      upper === null ? 'skip' : 'skip-within',
+      `${upper === null ? 'skip' : 'skip-within'} ${this.#table}`,
     )
-  }
-
-  #rows(text: string, values: unknown[], name: string): Promise<Row[]> {
-    return this.#pool.objects(LISTED, text, values, `${name} ${this.#table}`)
   }
 }
 
@@ -213,18 +224,26 @@ export function listBounds(
 /**
  * Appends the entries for these sorted rows to `entries`. Returns the key to resume at, or null if no key can follow.
  */
-function fold(rows: Row[], delimiter: string, prefix: string, entries: ListEntry[], wanted: number): string | null {
+function fold(
+  rows: (Row | KeyRow)[],
+  delimiter: string,
+  prefix: string,
+  entries: ListEntry[],
+  wanted: number,
+): string | null {
   let covered: string | null = null
-  let next: string | null = null
-  for (const { key, size, etag, modified_ms: modifiedMs, storage_class: storageClass, checksum } of rows) {
+  let lastKey: string | null = null
+  for (const row of rows) {
+    const { key } = row
     if (covered !== null && key.startsWith(covered)) continue
     if (entries.length === wanted) break
     const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length)
     if (at >= 0) {
       covered = key.slice(0, at + delimiter.length)
       entries.push({ kind: 'prefix', prefix: covered })
-      next = successor(covered)
     } else {
+      assert('size' in row, 'an object was read without its columns')
+      const { size, etag, modified_ms: modifiedMs, storage_class: storageClass, checksum } = row
       covered = null
       entries.push({
         kind: 'object',
@@ -235,8 +254,9 @@ function fold(rows: Row[], delimiter: string, prefix: string, entries: ListEntry
         storageClass: storageClassOf(storageClass),
         checksum: checksumOf(checksum),
       })
-      next = following(key)
+      lastKey = key
     }
   }
-  return next
+  if (covered !== null) return successor(covered)
+  return lastKey === null ? null : following(lastKey)
 }
