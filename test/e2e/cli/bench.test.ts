@@ -75,6 +75,7 @@ test('it finds the node of this host, and prints a row for each load', async () 
   assert.match(stdout, /^LOAD \(CONNECTIONS\) +REQUESTS\/S +MB\/S +P50 MS +P99 MS +FAILED\n/)
   assert.match(stdout, /\nPUT 1 MiB \(3\)( +[\d.]+){4} +0\nGET 1 MiB \(3\)( +[\d.]+){4} +0\n$/)
   assert.match(stderr, /Measuring http:\S+ in anvil:\/\/anvil-bench-\w+/)
+  assert.match(stderr, /Kernels of http:\S+: reed-solomon:\S+, md5:\S+, sha256:\S+/)
 })
 
 test('with --json, standard output has the figures of all operations, from several threads', async () => {

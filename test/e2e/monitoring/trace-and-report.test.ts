@@ -265,7 +265,13 @@ interface Report {
   missing: string[]
   status: { nodes: unknown[]; metadata: { regional: { state: string } } }
   events: { kind: string }[] | null
-  nodes: { host: string; versions: { anvil: string }; settings: Record<string, string>; metrics: string[] }[]
+  nodes: {
+    host: string
+    versions: { anvil: string }
+    settings: Record<string, string>
+    metrics: string[]
+    kernels: string[]
+  }[]
   silentNodes: { host: string }[]
 }
 
@@ -307,9 +313,10 @@ test('a report covers all nodes, has no secret, and replaces no file', async () 
   const { missing, nodes, events, ...whole } = await report('whole.json', '--host', second.env['GRPC_BIND_ADDR']!)
   assert.deepEqual([missing, nodes.length, whole.status.nodes.length], [[], 2, 2])
   assert.ok(events!.some(({ kind }) => kind === 'node-joined'))
-  for (const { host, versions, settings, metrics } of nodes) {
+  for (const { host, versions, settings, metrics, kernels } of nodes) {
     assert.match(host, /^host\d$/)
     assert.equal(versions.anvil, FULL_VERSION)
+    assert.match(kernels.join(), /reed-solomon:.*sha256:/)
     assert.partialDeepStrictEqual(settings, { REGION: 'us-east-1', JWT_SECRET: '(secret)' })
     assert.ok(metrics.some((line) => line.startsWith('anvil_')))
   }

@@ -30,9 +30,12 @@ export function bench(options: BenchOptions): Promise<void> {
     // With --json, standard output is only for the JSON. The table then goes to standard error, to show the progress.
     const show = options.json ? printNotice : printLine
     const results: Measured[] = []
+    const kernels: Record<string, string[]> = {}
     await withScratchBucket(connection, async (bucket) => {
-      for (const node of nodes) await requireBucket(node, bucket, signal)
+      for (const node of nodes) kernels[node.endpoint] = await checkNode(node, bucket, signal)
       printNotice(`Measuring ${endpoints.join(', ')} in anvil://${bucket}`)
+      for (const [url, names] of Object.entries(kernels))
+        if (names.length > 0) printNotice(`Kernels of ${url}: ${names.join(', ')}`)
       show(row(HEAD))
       const run = new PlanRun(plan, { nodes, bucket, signal })
       for (const [index, load] of plan.loads.entries()) {
@@ -42,7 +45,7 @@ export function bench(options: BenchOptions): Promise<void> {
         show(row(cellsOf(results.at(-1)!)))
       }
     })
-    if (options.json) printJson({ endpoints, results: results.map(jsonOf) })
+    if (options.json) printJson({ endpoints, results: results.map(jsonOf), kernels })
     const limited = results.filter(isLimitedByLoad).map(loadName)
     if (limited.length > 0)
       printNotice(
@@ -56,11 +59,14 @@ export function bench(options: BenchOptions): Promise<void> {
 /**
  * Checks that the node can list the test bucket, which shows that it belongs to the same cluster. The request also
  * verifies the node's TLS certificate, which autocannon does not do.
+ * @returns the node's kernels for hashes and parity. Other servers and older nodes name none
  */
-async function requireBucket(node: Connection, bucket: string, signal: AbortSignal): Promise<void> {
+async function checkNode(node: Connection, bucket: string, signal: AbortSignal): Promise<string[]> {
   const client = new S3Client(node, signal)
   try {
     await client.text({ method: 'GET', bucket, query: { 'list-type': '2' } })
+    const { headers } = await client.text({ method: 'HEAD', bucket, headers: { 'x-anvil-kernels': 'true' } })
+    return String(headers['x-anvil-kernels'] ?? '').match(/[\w:+/-]+/g) ?? []
   } catch (error) {
     const why = explained(error, node.endpoint)
     if (why === null) throw error

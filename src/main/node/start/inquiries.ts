@@ -36,6 +36,7 @@ export async function offerInquiries(node: NodeParts, metrics: () => Promise<str
 
 const reportOfNode = (node: NodeParts, metrics: () => Promise<string>): ReportParts => ({
   versions: software,
+  kernels: () => node.native.features(),
   uptimeSeconds: () => Math.round(process.uptime()),
   settings: () => node.harmlessSettings,
   health: () => node.health.now().verdict,

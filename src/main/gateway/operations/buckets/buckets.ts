@@ -1,4 +1,5 @@
 /** CreateBucket, HeadBucket, DeleteBucket, GetBucketLocation. */
+import { loadNative } from '../../../../shared/load-native.ts'
 import { type AclGrant, OBJECT_OWNERSHIPS, type ObjectOwnership } from '../../../../shared/s3/acl.ts'
 import { brokenBucketNameRule } from '../../../../shared/s3/bucket-name.ts'
 import { AnvilError } from '../../../../shared/errors.ts'
@@ -140,7 +141,11 @@ export const headBucket: Operation = {
     // Send the region even with AccessDenied. SDKs and Terraform find a bucket's region with an unsigned HeadBucket.
     if (!call.permissions.allows({ action: 's3:HeadBucket', bucket: call.bucket }))
       throw accessDenied('Access Denied', { headers: [region] })
-    return Promise.resolve(emptyAnswer(200, [region, ['x-amz-access-point-alias', 'false']]))
+    const headers: [string, string][] = [region, ['x-amz-access-point-alias', 'false']]
+    // `anvil bench` has only S3 to ask which code the node runs for hashes and parity.
+    if (call.headers.get('x-anvil-kernels') === 'true' && call.authentication.caller !== null)
+      headers.push(['x-anvil-kernels', loadNative().features().join(', ')])
+    return Promise.resolve(emptyAnswer(200, headers))
   },
 }
 
