@@ -11,6 +11,7 @@ import { inTurns } from '../src/main/cli/bench/turns.ts'
 import { NO_NEW_COPIES_BELOW } from '../src/main/placement/full-copies.ts'
 import { bytesOf } from '../src/shared/file-systems.ts'
 import { GIB } from '../src/shared/limits.ts'
+import { maskEnvironment, serverMask } from './cpu-masks.ts'
 import type { NamedLoad } from './loads.ts'
 import { createBucket, type Measurement } from './measure.ts'
 import { scenarioOf, type Scenario } from './scenarios.ts'
@@ -24,6 +25,7 @@ export const COMPARISON_FLAGS = {
   rounds: { type: 'string' },
   seconds: { type: 'string' },
   'warm-up': { type: 'string' },
+  mask: { type: 'string' },
   counts: { type: 'boolean', default: false },
 } as const
 
@@ -31,8 +33,8 @@ export const COMPARISON_FLAGS = {
 const PUBLISHED_ROUNDS = 3
 const PUBLISHED_SECONDS = 3
 
-export const isLongEnough = ({ rounds, measureMs }: ComparisonPlan): boolean =>
-  rounds >= PUBLISHED_ROUNDS && measureMs >= PUBLISHED_SECONDS * 1000
+export const isPublishable = ({ rounds, measureMs, mask }: ComparisonPlan): boolean =>
+  mask === '' && rounds >= PUBLISHED_ROUNDS && measureMs >= PUBLISHED_SECONDS * 1000
 
 export interface ComparisonPlan {
   loads: readonly NamedLoad[]
@@ -41,12 +43,16 @@ export interface ComparisonPlan {
   warmUpMs: number
   /** Whether each load ends with one more turn, in which the work of each server is counted. */
   hasCounts: boolean
+  /** The features of the processor that the servers do not see (cpu-masks.ts). */
+  mask: string
 }
 
 /** @throws Error if a flag is wrong */
 export function comparisonPlan(
   all: readonly NamedLoad[],
-  flags: Partial<Record<'loads' | 'rounds' | 'seconds' | 'warm-up', string | undefined>> & { counts?: boolean },
+  flags: Partial<Record<'loads' | 'mask' | 'rounds' | 'seconds' | 'warm-up', string | undefined>> & {
+    counts?: boolean
+  },
 ): ComparisonPlan {
   const parts = flags.loads?.split(',').map((part) => part.trim()) ?? ['']
   const unknown = parts.find((part) => !all.some((load) => load.name.includes(part)))
@@ -63,6 +69,7 @@ export function comparisonPlan(
     measureMs: positive('seconds', PUBLISHED_SECONDS) * 1000,
     warmUpMs: positive('warm-up', 2) * 1000,
     hasCounts: flags.counts === true,
+    mask: flags.mask ?? '',
   }
 }
 
@@ -90,6 +97,7 @@ export interface Comparison {
  */
 const MOST_WRITTEN_BYTES = 6 * GIB
 const COUNTED_MS = 1000
+const FRESH_MS = 5000
 
 /**
  * @param contenders the first is the Anvil that is judged
@@ -100,6 +108,7 @@ export async function compare(
   plan: ComparisonPlan,
   report: (comparison: Comparison) => void,
 ): Promise<Comparison[]> {
+  Object.assign(serverMask, maskEnvironment(plan.mask))
   useOwnTemporaryFolder()
   const targets: Target[] = []
   const stopAll = async (): Promise<void> => void (await Promise.all(targets.splice(0).map((one) => one.stop())))
@@ -109,6 +118,13 @@ export async function compare(
   try {
     for (const load of plan.loads) {
       const scenario = scenarioOf(load)
+      if (load.kind === 'fresh') {
+        await stopAll()
+        const rounds = await inTurns(contenders, plan.rounds, (contender) => measureFresh(contender, scenario))
+        comparisons.push({ load, rounds, counted: [] })
+        report(comparisons.at(-1)!)
+        continue
+      }
       const { fixture } = scenario
       if ((writtenBytes > MOST_WRITTEN_BYTES || !hasRoom()) && !fixtures.has(fixture?.name ?? '')) await stopAll()
       if (targets.length === 0) {
@@ -158,14 +174,28 @@ async function startAll(contenders: readonly Contender[], into: Target[]): Promi
   for (const target of into) await createBucket(target)
 }
 
+/** Measures the first seconds of a server that has just started on empty drives. */
+async function measureFresh(contender: Contender, scenario: Scenario): Promise<Measurement> {
+  const started: Target[] = []
+  try {
+    await startAll([contender], started)
+    flushDisk()
+    return await scenario.turn(started[0]!, { durationMs: FRESH_MS, isCounted: false })
+  } finally {
+    await started[0]?.stop()
+  }
+}
+
+/** SeaweedFS does not flush. Without this, the next server would wait for the disk to write SeaweedFS's data. */
+const flushDisk = (): void => void execFileSync('sync', ['--file-system', tmpdir()])
+
 async function measureLoad(
   targets: readonly Target[],
   scenario: Scenario,
   { rounds: count, measureMs, warmUpMs, hasCounts }: ComparisonPlan,
 ): Promise<{ warmUp: Measurement[]; rounds: Measurement[][]; counted: Measurement[] }> {
   const turn = (target: Target, durationMs: number, isCounted = false): Promise<Measurement> => {
-    // SeaweedFS does not flush. Without this, the next server would wait for the disk to write SeaweedFS's data.
-    execFileSync('sync', ['--file-system', tmpdir()])
+    flushDisk()
     return scenario.turn(target, { durationMs, isCounted })
   }
   const warmUp = (await inTurns(targets, 1, (target) => turn(target, warmUpMs)))[0]!

@@ -5,6 +5,7 @@ import { NodeProcess } from '../test/support/node-process.ts'
 import { createEmbeddedPostgres } from '../test/support/postgres-templates.ts'
 import { until } from '../test/support/until.ts'
 import { roundTripsOf } from './counts.ts'
+import { serverMask } from './cpu-masks.ts'
 import { startDistantDatabase } from './distant-database.ts'
 import { cpuSeconds, cpuSecondsOfTree, processesOfTree } from './processes.ts'
 import { checkNoDriveWasGivenUp, slowDrivesOn } from './slow-drive.ts'
@@ -51,6 +52,7 @@ export async function startAnvil(settings: AnvilSettings, env: Record<string, st
       ...(gatewayThreads === null ? {} : { ANVIL_GATEWAY_THREADS: String(gatewayThreads) }),
       ...(certificate && { ANVIL_TLS_CERT_FILE: certificate.certFile, ANVIL_TLS_KEY_FILE: certificate.keyFile }),
       ...database?.env,
+      ...serverMask,
       ...env,
     },
   })

@@ -10,7 +10,7 @@ import { parseArgs } from 'node:util'
 import { figureText, hasFailures, perSecond } from '../src/main/cli/bench/load.ts'
 import type { Status } from '../test/support/status.ts'
 import { until } from '../test/support/until.ts'
-import { compare, COMPARISON_FLAGS, comparisonPlan, isLongEnough, type Comparison, type Contender } from './against.ts'
+import { compare, COMPARISON_FLAGS, comparisonPlan, isPublishable, type Comparison, type Contender } from './against.ts'
 import { startAnvil, type AnvilTarget } from './anvil-target.ts'
 import { methodOf } from './comparison-tables.ts'
 import { SMALL_LOADS } from './loads.ts'
@@ -70,6 +70,6 @@ const comparisons = await compare(contenders, plan, () => process.stdout.write('
 const [first, ...others] = contenders.map(({ name }) => name)
 const rows = [['load', `${first}, req/s`, ...others.map((name) => `${name} ÷ ${first}`)], ...comparisons.map(rowOf)]
 process.stdout.write(`\n${aligned(rows)}\n\n${methodOf(plan)}\n`)
-if (plan.loads.length === SMALL_LOADS.length && isLongEnough(plan))
+if (plan.loads.length === SMALL_LOADS.length && isPublishable(plan))
   writeTable(options.codes ? 'wide codes' : 'kinds of drives', methodOf(plan), host, rows)
 process.exit(comparisons.some(({ rounds }) => rounds.flat().some(hasFailures)) ? 1 : 0)

@@ -6,6 +6,7 @@ import type { NodeHost, NodeProcess } from '../test/support/node-process.ts'
 import { clusterState, TestCluster } from '../test/support/cluster.ts'
 import { until } from '../test/support/until.ts'
 import { roundTripsOf } from './counts.ts'
+import { serverMask } from './cpu-masks.ts'
 import { cpuSeconds, cpuSecondsOfTree, networkOf, processesOfTree, threadsOf } from './processes.ts'
 import { checkNoDriveWasGivenUp, slowDrivesOn, type SlowDrive } from './slow-drive.ts'
 import type { Certificate, Target } from './target.ts'
@@ -39,6 +40,7 @@ export async function startCluster(
       ANVIL_METADATA_COPIES: 'auto',
       ANVIL_UNDELETE_SECS: '3600',
       ANVIL_MEMORY_LIMIT: '512MiB',
+      ...serverMask,
       ...env,
     },
   })

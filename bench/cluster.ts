@@ -11,6 +11,7 @@
  *   --mtu 9000                           packets of another size than 1500 bytes
  *   --link 300                           links of so many Mbit/s, and the loads that fill them
  *   --slow-drives                        drives of 150 reads and 150 writes a second; writes no table
+ *   --mask sha,gfni,avx512               hides these features of the processor from all servers; writes no table
  *   --counts                             also count the work for each request (needs perf)
  *   --loads 'PUT 64 MiB,GET 4'           only loads whose name contains one of these
  *   --rounds 3 --seconds 3 --warm-up 2   the defaults: turns of each server, and seconds of a turn and of the warm-up
@@ -23,12 +24,12 @@ import { joinHost, limitLink, nodeHost } from '../test/hosts/network.ts'
 import { owner, restartOnHostA } from '../test/hosts/own-network.ts'
 import { missing } from '../test/hosts/requirements.ts'
 import type { NodeHost } from '../test/support/node-process.ts'
-import { compare, COMPARISON_FLAGS, comparisonPlan, isLongEnough, peerNames, type Contender } from './against.ts'
+import { compare, COMPARISON_FLAGS, comparisonPlan, isPublishable, peerNames, type Contender } from './against.ts'
 import { certificateFor } from './certificate.ts'
 import { mirrorContenders, mirrorRows } from './cluster-mirror.ts'
 import { startCluster } from './cluster-target.ts'
 import { countRows, CPU_NOTE, detailText, methodOf, summaryRows } from './comparison-tables.ts'
-import { FULL_LINK_LOADS, SIX_HOST_LOADS, SLOW_DRIVE_LOADS } from './loads.ts'
+import { FULL_LINK_LOADS, sixHostLoads, SLOW_DRIVE_LOADS } from './loads.ts'
 import type { Measurement } from './measure.ts'
 import { MINIO_NOTE, startMinio } from './minio.ts'
 import { installedBinary, startPeer } from './peers.ts'
@@ -52,7 +53,11 @@ const { values: options } = parseArgs({
   },
 })
 const hasSlowDrives = options['slow-drives']
-const loads = hasSlowDrives ? SLOW_DRIVE_LOADS : options.link === undefined ? SIX_HOST_LOADS : FULL_LINK_LOADS
+const loads = hasSlowDrives
+  ? SLOW_DRIVE_LOADS
+  : options.link === undefined
+    ? sixHostLoads(options.tls)
+    : FULL_LINK_LOADS
 const plan = comparisonPlan(loads, options.mirror ? { ...MIRROR_PLAN, ...options } : options)
 const peers = peerNames(options.against)
 
@@ -91,7 +96,7 @@ async function measureHere(networkOwner: number): Promise<void> {
     ...(options.mtu === USUAL_MTU ? [] : [`MTU ${options.mtu}`]),
     ...(options.link === undefined ? [] : [`${options.link} Mbit/s`]),
   ]
-  const hasGoals = !options.tls && !hasSlowDrives && options.mtu === USUAL_MTU && peers.includes('minio')
+  const hasGoals = !hasSlowDrives && options.mtu === USUAL_MTU && peers.includes('minio')
   const rows = options.mirror ? mirrorRows(comparisons[0]!) : summaryRows(comparisons, contenders, hasGoals)
   if (plan.hasCounts) process.stdout.write(`${aligned(countRows(comparisons))}\n\n`)
   process.stdout.write(`${aligned(rows)}
@@ -99,12 +104,13 @@ async function measureHere(networkOwner: number): Promise<void> {
 MTU ${options.mtu}. ${methodOf(plan)} ${CPU_NOTE}
 sent: bytes between the hosts for each byte of a body. dropped: datagrams that found a receive buffer full, for each gigabyte.
 `)
-  const isWholeTable = plan.loads.length === loads.length && isLongEnough(plan)
+  const isWholeTable = plan.loads.length === loads.length && isPublishable(plan)
   if (isWholeTable && !hasSlowDrives && peers.join() === 'minio' && options.old === undefined) {
     const published = summaryRows(comparisons, contenders, false)
     writeTable(['six hosts', ...variant].join(', '), `${MINIO_NOTE}. ${methodOf(plan)}`, host, published)
   }
-  if (options.mirror && variant.length === 0) writeTable('mirror on six hosts', methodOf(plan), host, rows)
+  if (options.mirror && plan.mask === '' && variant.length === 0)
+    writeTable('mirror on six hosts', methodOf(plan), host, rows)
   process.exit(comparisons.some(({ rounds }) => rounds.flat().some(hasFailures)) ? 1 : 0)
 }
 

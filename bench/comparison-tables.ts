@@ -36,6 +36,21 @@ function ratiosToFasterPeer(comparison: Comparison, contenders: readonly Pick<Co
   return all.toSorted((a, b) => median(a) - median(b))[0] ?? []
 }
 
+/** On one host, PUTs with so many connections should be so much faster than on each peer that flushes. */
+const BESIDE_FLUSHING = { connections: 16, ratio: 2, peers: ['minio', 'seaweedfs-fsync'] }
+
+function reachesGoal(comparison: Comparison, contenders: readonly Contender[]): boolean {
+  const { goal, operation, connections } = comparison.load
+  const isOneHost = comparison.rounds[0]![0]!.network === null
+  const isIngest = isOneHost && operation === 'PUT' && connections >= BESIDE_FLUSHING.connections
+  return contenders.every(({ name, isPeer }, index) => {
+    if (!isPeer || goal === null) return true
+    if (goal === 'less CPU') return medianOf(comparison, 0, cpu) < medianOf(comparison, index, cpu)
+    const least = isIngest && BESIDE_FLUSHING.peers.includes(name) ? BESIDE_FLUSHING.ratio : 0
+    return median(ratios(comparison, index)) >= Math.max(goal, least)
+  })
+}
+
 export const CPU_NOTE =
   'CPU is the seconds of all processes of a server, with Postgres: for 1000 requests, or for a gigabyte where ' +
   'the unit is MB/s.'
@@ -61,7 +76,7 @@ export function summaryRows(
       load.name,
       figureText(ratio),
       `${figureText(Math.min(...all))} to ${figureText(Math.max(...all))}`,
-      ...(hasGoals ? [String(load.goal ?? '-'), isClean && ratio >= (load.goal ?? 0) ? 'yes' : 'no'] : []),
+      ...(hasGoals ? [String(load.goal ?? '-'), isClean && reachesGoal(comparison, contenders) ? 'yes' : 'no'] : []),
       speedUnit(load),
       ...each(speed),
       ...each(cpu),
@@ -75,12 +90,30 @@ export function summaryRows(
 export function countRows(comparisons: readonly Comparison[]): string[][] {
   const rows = comparisons.flatMap(({ load, counted }) =>
     counted.map(({ target, counts, network, requests }) => {
-      const { roundTrips, flushes, writes, reads, systemCalls } = counts!
-      const sums = [roundTrips, flushes, writes, reads, systemCalls, (network?.sentBytes ?? NaN) / KIB]
+      const { roundTrips, flushes, writes, reads, systemCalls, writtenBytes, sleeps } = counts!
+      const sums = [
+        roundTrips,
+        flushes,
+        writes,
+        reads,
+        systemCalls,
+        (network?.sentBytes ?? NaN) / KIB,
+        writtenBytes / KIB,
+        sleeps,
+      ]
       return [load.name, target, ...sums.map((sum) => figureText(sum / requests))]
     }),
   )
-  const head = ['round trips', 'flushes', 'disk writes', 'disk reads', 'system calls', 'KiB on the links']
+  const head = [
+    'round trips',
+    'flushes',
+    'disk writes',
+    'disk reads',
+    'system calls',
+    'KiB on the links',
+    'KiB written',
+    'sleeps',
+  ]
   return [['for one request', 'server', ...head], ...rows]
 }
 

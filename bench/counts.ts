@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, statSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
+import { threadsOf, usedSince } from './processes.ts'
 import type { Target } from './target.ts'
 
 export interface DeviceCounts {
@@ -17,6 +18,8 @@ export interface DeviceCounts {
 export interface Counts extends DeviceCounts {
   roundTrips: number
   systemCalls: number
+  /** How often the threads of the server process went to sleep. */
+  sleeps: number
 }
 
 const SECTOR_BYTES = 512
@@ -41,15 +44,17 @@ export function deviceCounts(folders: readonly string[]): DeviceCounts {
 
 /** Runs `work`, and counts what the target does meanwhile. Needs `perf` and root. */
 export async function counting<Result>(target: Target, work: () => Promise<Result>): Promise<[Result, Counts]> {
-  const now = async (): Promise<Omit<Counts, 'systemCalls'>> => ({
+  const now = async (): Promise<Omit<Counts, 'systemCalls' | 'sleeps'>> => ({
     ...deviceCounts(target.folders ?? []),
     roundTrips: (await target.roundTrips?.()) ?? NaN,
   })
   const before = await now()
   const stopPerf = await countSystemCalls(() => target.processes?.() ?? [target.pid()])
+  const threads = threadsOf(target.pid())
   const result = await work()
+  const sleeps = usedSince(threads, threadsOf(target.pid())).reduce((sum, { wakeUps }) => sum + wakeUps, 0)
   const systemCalls = await stopPerf()
-  return [result, { ...combined(await now(), before, -1), systemCalls }]
+  return [result, { ...combined(await now(), before, -1), systemCalls, sleeps }]
 }
 
 /** Adds `factor` times each figure of `b` to that of `a`. */

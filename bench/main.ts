@@ -13,12 +13,13 @@
  *   npm run bench -- --seconds 2           measured time of each case
  *   npm run bench -- --json FILE           where the JSON goes (default: out/bench.json)
  *
- * `npm run bench -- --against seaweedfs,minio`: Anvil with six drives and other servers in turns. A run of all loads
- * against the peers of its table (SETUPS) writes that table of performance.md.
+ * `npm run bench -- --against seaweedfs,seaweedfs-fsync,minio`: Anvil with six drives and other servers in turns. A run
+ * of all loads against the peers of its table (SETUPS) writes that table of performance.md.
  *
  *   --tls                                  downloads over TLS (MinIO alone)
  *   --slow-drives                          drives of 150 reads and 150 writes a second (MinIO alone; needs root)
  *   --database-delay 1                     a Postgres that is so many milliseconds away (with --old)
+ *   --mask sha,gfni,avx512                 hides these features of the processor from all servers; writes no table
  *   --counts                               also count the work for each request (needs root and perf)
  *   --loads 'PUT 64 MiB,HEAD'              only loads whose name contains one of these
  *   --rounds 3 --seconds 3 --warm-up 2     the defaults: turns of each server, and seconds of a turn and of the warm-up
@@ -31,7 +32,7 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { failuresOf, hasFailures, sizeName, throughput } from '../src/main/cli/bench/load.ts'
 import { LOOPBACK } from '../test/support/node-process.ts'
-import { compare, COMPARISON_FLAGS, comparisonPlan, isLongEnough, peerNames, type Contender } from './against.ts'
+import { compare, COMPARISON_FLAGS, comparisonPlan, isPublishable, peerNames, type Contender } from './against.ts'
 import { startAnvil } from './anvil-target.ts'
 import { casesOf, FULL, QUICK, type Plan } from './cases.ts'
 import { certificateFor } from './certificate.ts'
@@ -173,7 +174,7 @@ async function runVersions(): Promise<Measurement[]> {
 
 /** The tables of performance.md, each with its loads and its peers. */
 const SETUPS = {
-  'one host': { loads: ONE_HOST_LOADS, peers: 'minio,seaweedfs' },
+  'one host': { loads: ONE_HOST_LOADS, peers: 'minio,seaweedfs,seaweedfs-fsync' },
   'one host, TLS': { loads: TLS_LOADS, peers: 'minio' },
   'slow drives': { loads: SLOW_DRIVE_LOADS, peers: 'minio' },
   'distant database': { loads: DISTANT_DATABASE_LOADS, peers: null },
@@ -220,12 +221,12 @@ async function runAgainst(): Promise<Measurement[]> {
   if (chosen.hasCounts) process.stdout.write(`\n${aligned(countRows(comparisons))}\n`)
   const isWholeTable =
     chosen.loads.length === setup.loads.length &&
-    isLongEnough(chosen) &&
+    isPublishable(chosen) &&
     drives === 6 &&
     options.old === undefined &&
     peers.toSorted().join() === setup.peers
   if (isWholeTable) {
-    const notes = [...(peers.includes('seaweedfs') ? [PEERS['seaweedfs']!.note] : []), MINIO_NOTE, methodOf(chosen)]
+    const notes = [...peers.map((name) => (name === 'minio' ? MINIO_NOTE : PEERS[name]!.note)), methodOf(chosen)]
     writeTable(setupName(), notes.join('. '), host, summaryRows(comparisons, contenders, false))
   }
   return comparisons.flatMap(({ rounds }) => rounds.flat())

@@ -14,6 +14,7 @@ import { freePort } from '../test/support/ports.ts'
 import { signedRequest } from '../test/support/raw-http.ts'
 import type { Credentials } from '../test/support/sigv4.ts'
 import { until } from '../test/support/until.ts'
+import { serverMask } from './cpu-masks.ts'
 import { cpuSecondsOfTree } from './processes.ts'
 import type { Target } from './target.ts'
 
@@ -21,6 +22,8 @@ interface Peer {
   /** A Go module, packages of Debian, or a package of PyPI or conda-forge that holds the binary. */
   source: { go: string } | { pip: string } | { conda: string } | { debian: readonly string[] }
   binary: string
+  /** Where it is installed. @default its name */
+  folder?: string
   /** What a reader must know to compare fairly. */
   note: string
   command(address: string, port: number, dataDir: string, credentials: Credentials): Promise<Command> | Command
@@ -33,6 +36,8 @@ interface Command {
   env?: Record<string, string>
   /** Commands of the same binary that prepare the running server, by their arguments. */
   setup?: string[][]
+  /** What those commands read. */
+  setupInput?: string
 }
 
 /** Garage takes only keys of this form. */
@@ -172,18 +177,36 @@ export const PEERS: Record<string, Peer> = {
   },
 }
 
+PEERS['seaweedfs-fsync'] = {
+  ...PEERS['seaweedfs']!,
+  folder: 'seaweedfs',
+  note: 'seaweedfs-fsync has `fs.configure -fsync`, which flushes the bytes of objects, but not their names',
+  async command(address, ...rest) {
+    const { args } = await PEERS['seaweedfs']!.command(address, ...rest)
+    const flag = (name: string): string => args.find((one) => one.startsWith(`-${name}=`))!.split('=')[1]!
+    const servers = ['master', 'filer'].map(
+      (name) => `-${name}=${address}:${flag(`${name}.port`)}.${flag(`${name}.port.grpc`)}`,
+    )
+    return {
+      args,
+      setup: [['shell', ...servers]],
+      setupInput: 'fs.configure -locationPrefix=/buckets/ -fsync -apply\n',
+    }
+  },
+}
+
 /** Ceph consists of three programs that wait for each other. */
 const START_TIMEOUT_MS = 120_000
 const CACHE = fileURLToPath(new URL('../.cache/peers', import.meta.url))
 
 /** The path of the installed program. */
 export function binaryOf(name: string): string {
-  const { source, binary } = PEERS[name]!
+  const { source, binary, folder = name } = PEERS[name]!
   return 'debian' in source
     ? join('/usr/bin', binary)
     : 'go' in source
       ? join(CACHE, binary)
-      : join(CACHE, name, 'bin', binary)
+      : join(CACHE, folder, 'bin', binary)
 }
 
 /** @throws Error when it is not known or cannot be installed */
@@ -191,7 +214,7 @@ export function installedBinary(name: string): string {
   const peer = PEERS[name]
   if (peer === undefined) throw new Error(`unknown peer ${name}; known are ${Object.keys(PEERS).join(', ')}`)
   const { source } = peer
-  const folder = join(CACHE, name)
+  const folder = join(CACHE, peer.folder ?? name)
   const binary = binaryOf(name)
   if (existsSync(binary)) return binary
   mkdirSync(CACHE, { recursive: true })
@@ -232,12 +255,13 @@ export async function startPeer(name: string, host = LOOPBACK): Promise<Target> 
     args,
     env,
     setup = [],
+    setupInput: input = '',
   } = await PEERS[name]!.command(host.address, port, dataDir, credentials)
   const { pid, requireRunning, kill } = spawnPeer(host.command(program, args), dir, env)
   for (const step of setup)
     await until(
       `${name} does ${step.join(' ')}`,
-      () => (requireRunning(), spawnSync(...host.command(binary, step)).status === 0),
+      () => (requireRunning(), spawnSync(...host.command(binary, step), { input }).status === 0),
     )
   await until(
     `${name} answers`,
@@ -274,7 +298,7 @@ export function spawnPeer(command: [string, string[]], dir: string, env: Record<
   const log = openSync(join(dir, 'log'), 'a')
   const child = spawn(...command, {
     cwd: dir,
-    env: { PATH: process.env['PATH'], HOME: dir, ...env },
+    env: { PATH: process.env['PATH'], HOME: dir, ...serverMask, ...env },
     stdio: ['ignore', log, log],
   })
   closeSync(log)

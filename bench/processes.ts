@@ -63,14 +63,20 @@ export interface ThreadUse {
 
 /** The running threads of a process. */
 export function threadsOf(pid: number): ThreadUse[] {
-  return readdirSync(`/proc/${pid}/task`).map((id) => {
+  return readdirSync(`/proc/${pid}/task`).flatMap((id) => {
     const task = `/proc/${pid}/task/${id}`
-    return {
-      id: Number(id),
-      name: readFileSync(`${task}/comm`, 'utf8').trim(),
-      // in nanoseconds: the ticks of `stat` are too coarse for threads that do little
-      cpuSeconds: Number(readFileSync(`${task}/schedstat`, 'utf8').split(' ', 1)[0]) / 1e9,
-      wakeUps: Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`${task}/status`, 'utf8'))![1]),
+    try {
+      return {
+        id: Number(id),
+        name: readFileSync(`${task}/comm`, 'utf8').trim(),
+        // in nanoseconds: the ticks of `stat` are too coarse for threads that do little
+        cpuSeconds: Number(readFileSync(`${task}/schedstat`, 'utf8').split(' ', 1)[0]) / 1e9,
+        wakeUps: Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`${task}/status`, 'utf8'))![1]),
+      }
+    } catch (error) {
+      const hasEnded = ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')
+      if (hasEnded) return []
+      throw error
     }
   })
 }

@@ -32,6 +32,7 @@ const PARTS = 200
 const PART: Load = { operation: 'PUT', sizeBytes: 8 * MIB, connections: 10, signedPayload: false }
 const MANY_PARTS = 'many-parts'
 const COLD_OBJECTS = 8
+const FOLDERS = 500
 
 let lastPrefix = 0
 const newPrefix = (): string => `run${++lastPrefix}`
@@ -51,6 +52,7 @@ export function scenarioOf(load: Load & { kind: Kind }): Scenario {
       return measureRun(target, load, () => send(target, load, { durationMs }, { pattern: requests }), isCounted)
     }
   switch (load.kind) {
+    case 'fresh':
     case 'plain': {
       if (operation === 'PUT') return { turn: ofPattern(() => ({ key: `${newPrefix()}/{n}` })) }
       const objects = objectsToRead(load)
@@ -73,6 +75,13 @@ export function scenarioOf(load: Load & { kind: Kind }): Scenario {
       return {
         fixture: { name: MANY_PARTS, bytes, write: writeManyParts },
         turn: ofPattern(() => ({ key: MANY_PARTS, rangesOfBytes: bytes })),
+      }
+    }
+    case 'folders': {
+      const query = canonicalQuery({ delimiter: '/', 'list-type': '2', prefix: 'folders/' })
+      return {
+        fixture: { name: 'folders', bytes: 2 * FOLDERS * sizeBytes, write: (target) => writeFolders(target, load) },
+        turn: ofPattern(() => ({ key: '', query })),
       }
     }
     case 'cold':
@@ -105,6 +114,13 @@ const deleteNew = (target: Target, load: Load, { durationMs, isCounted }: Turn):
     const { requests } = await send(target, writes, { durationMs: Math.max(2 * leftMs, 500) }, { pattern })
     return measureRun(target, load, () => send(target, load, { durationMs: leftMs, requests }, { pattern }), isCounted)
   })
+
+async function writeFolders(target: Target, load: Load): Promise<void> {
+  for (const key of ['folders/{n}/a', 'folders/{n}/b']) {
+    const { requests } = await send(target, { ...load, operation: 'PUT' }, { requests: FOLDERS }, { pattern: { key } })
+    if (requests < FOLDERS) throw new Error(`${target.name} stored only ${requests} of ${FOLDERS} objects`)
+  }
+}
 
 const MAX_PARTS = 10_000
 
