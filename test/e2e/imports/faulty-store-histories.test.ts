@@ -151,19 +151,21 @@ for (const kind of ['plain', 'versioned'] as const) {
     await untilImported(node, kind)
     await untilSent(node, kind)
     await assertEqual(kind, old, { withTags: true })
-    const { code, stdout } = await node.anvil('admin', 'bucket', 'import-report', kind)
-    assert.equal(code, 0, `${stdout}ANVIL_TEST_SEED=${SEED}`)
+    const { code, stdout, stderr } = await node.anvil('admin', 'bucket', 'import-report', kind)
+    assert.equal(code, 0, `${stdout}${stderr}ANVIL_TEST_SEED=${SEED}`)
   })
 }
 
 test('a change that was written back and then undone here does not count as a change in the old store', async (t) => {
   const old = await OddStore.started({ hasVersions: true })
   t.after(() => old.stop())
+  const noncurrent = old.put('foreign', 'older').id
   for (const key of ['overwritten', 'deleted', 'foreign']) old.put(key, 'old')
   const release = holdList(old)
   const Bucket = 'undone'
   await beginImport(node, Bucket, old, '--write-back')
   await node.s3().send(new PutObjectTaggingCommand({ Bucket, Key: 'foreign', Tagging: { TagSet: [] } }))
+  await node.s3().send(new DeleteObjectCommand({ Bucket, Key: 'foreign', VersionId: noncurrent }))
   const changes = {
     overwritten: await node.s3().send(new PutObjectCommand({ Bucket, Key: 'overwritten', Body: 'new' })),
     deleted: await node.s3().send(new DeleteObjectCommand({ Bucket, Key: 'deleted' })),

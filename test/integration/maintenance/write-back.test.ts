@@ -34,7 +34,7 @@ async function sent(
   }
   const options = {
     bucket: { configuration: { import: {}, ...(hasVersions ? { versioning: {} } : {}) } } as Bucket,
-    importer: { settle: () => Promise.resolve(void changes.push('settled')) },
+    importer: { settle: () => Promise.resolve(void changes.push('settled')), markWrittenBack: async () => {} },
     store: {
       describeObject({ versionId }: { versionId?: VersionId | null }) {
         const found = objects.find((one) => versionId === undefined || one.versionId === versionId)

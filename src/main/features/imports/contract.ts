@@ -129,7 +129,8 @@ export interface Importer {
   /**
    * Marks a key as done ("settled"), so that the import never copies it again. Call this for a key that a client has
    * changed in Anvil. If the bucket has versioning, the key's versions in the old store are copied first.
-   * @param replacesOriginal whether the caller is about to replace or delete the object in the old store
    */
-  settle(bucket: Bucket, key: string, replacesOriginal: boolean): Promise<void>
+  settle(bucket: Bucket, key: string): Promise<void>
+  /** Call it for a settled key before its object in the old store is replaced or deleted. */
+  markWrittenBack(bucket: Bucket, key: string): Promise<void>
 }

@@ -58,12 +58,15 @@ export class ImportCopier implements Importer {
     return copy
   }
 
-  async settle(bucket: Bucket, key: string, replacesOriginal: boolean): Promise<void> {
+  async settle(bucket: Bucket, key: string): Promise<void> {
     const { imports } = this.#storageOf(bucket).metadata
     if (bucket.configuration.versioning !== undefined && (await this.isThere(bucket, key)))
       await this.bring(bucket, key)
     if ((await imports.look(bucket.id, key)) !== 'settled') await imports.settle(bucket.id, [key])
-    if (replacesOriginal) await imports.markWrittenBack(bucket.id, key)
+  }
+
+  markWrittenBack(bucket: Bucket, key: string): Promise<void> {
+    return this.#storageOf(bucket).metadata.imports.markWrittenBack(bucket.id, key)
   }
 
   /**

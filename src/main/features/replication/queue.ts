@@ -30,7 +30,7 @@ export interface QueueOptions {
   metadata: MetadataPart<{ events: 'take' | 'delivered' | 'done'; versions: 'setReplication'; imports: 'noteUnsent' }>
   directory: Pick<Directory, 'bucketWithId'>
   store: ObjectStore
-  importer: Pick<Importer, 'settle'>
+  importer: Pick<Importer, 'settle' | 'markWrittenBack'>
   replicaTargets: ReplicaTargets
   /** The id of this process, under which it holds leases. */
   holder: string

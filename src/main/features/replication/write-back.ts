@@ -16,7 +16,7 @@ export interface WriteBackOptions {
   bucket: Bucket
   /** Anvil's own object store for this bucket, from which the changed objects are read. */
   store: ObjectStore
-  importer: Pick<Importer, 'settle'>
+  importer: Pick<Importer, 'settle' | 'markWrittenBack'>
   target: ReplicaTarget
 }
 
@@ -32,9 +32,10 @@ export async function writeBack(
   progress: Progress,
   signal: AbortSignal,
 ): Promise<'UNSENT' | null> {
+  const isImporting = bucket.configuration.import !== undefined
   // First mark the key as done ("settled"), so that the running import never copies it again. Otherwise the import
   // could find the change that we are about to send in the old store, and copy it back into Anvil.
-  if (bucket.configuration.import !== undefined) await importer.settle(bucket, key, kind !== 'tags')
+  if (isImporting) await importer.settle(bucket, key)
   const hasVersions = bucket.configuration.versioning !== undefined
   const find = (id?: VersionId | null): Promise<ObjectHead | null> =>
     unlessGone(() => store.describeObject({ bucket, key, ...(id === undefined ? {} : { versionId: id }) }))
@@ -45,6 +46,7 @@ export async function writeBack(
   /** Sends an object to the old store. @param changes fields to override in the object that is sent */
   const put = async (object: ObjectHead, changes: Partial<ObjectHead> = {}): Promise<'UNSENT' | null> => {
     if (object.encryption.kind === 'c') return 'UNSENT'
+    if (isImporting) await importer.markWrittenBack(bucket, key)
     await unlessGone(async () =>
       changed(
         'objects',
@@ -52,6 +54,10 @@ export async function writeBack(
       ),
     )
     return null
+  }
+  const markDeleted = async (marker: Pick<ObjectHead, 'versionId' | 'modifiedMs'>): Promise<void> => {
+    if (isImporting) await importer.markWrittenBack(bucket, key)
+    changed('delete markers', await target.markDeleted(key, marker))
   }
   switch (kind) {
     case 'put':
@@ -74,8 +80,7 @@ export async function writeBack(
     }
     case 'deleteMarker':
     case 'expireMarker':
-      if ((await find()) === null)
-        changed('delete markers', await target.markDeleted(key, { versionId, modifiedMs: timeMs }))
+      if ((await find()) === null) await markDeleted({ versionId, modifiedMs: timeMs })
       return null
     case 'delete':
     case 'expire': {
@@ -86,7 +91,7 @@ export async function writeBack(
       // Send the change under a new version id. If the old store is Anvil too, it would ignore a version whose id it
       // already has.
       const newest = { versionId: newVersionId(), modifiedMs: timeMs }
-      if (object === null) changed('delete markers', await target.markDeleted(key, newest))
+      if (object === null) await markDeleted(newest)
       if (object === null || !hasVersions) return null
       // Deleting the newest version has made this older version current again. Send it, unless it is already current in
       // the old store.
