@@ -137,6 +137,13 @@ test('a removed node stops, reads no status, and may come back; all invitations 
   await until('it has stopped', () => !third.running, { timeoutMs: 120_000, detail: () => third.logTail() })
   assert.match(third.log(), /was removed from the cluster. If that was a mistake/)
   assert.match((await readStatus()).stderr, /this host was removed from the cluster/)
+  for (const words of [['status'], ['report', join(third.dir, 'report.json')]]) {
+    const { stderr } = await third.anvil('cluster', ...words, '--host', first.env['GRPC_BIND_ADDR']!)
+    assert.match(stderr, /this host was removed from the cluster/)
+  }
+  const env = { SECRET_KEY: 'cd'.repeat(32) }
+  const replacing = play([blockWith('docs/operate/secrets.md', 'secrets set')], { node: third, env })
+  await assert.rejects(replacing, /the database cannot say whether it is needed/)
   await follow(first, third.log().slice(third.log().indexOf('If that was a mistake')), 'remove --undo')
   await until('its commands work again', async () => (await readStatus()).code === 0)
 })
