@@ -37,10 +37,13 @@ const RECHECK_MS = 30_000
 const CHECKS_AFTER_CHANGE = 4
 /**
  * A placement group that is at risk matters only if it holds data. Finding that out takes one query per group. One
- * check makes at most MAX_DATA_QUERIES such queries, and assumes that the remaining groups hold data. With more than
- * MANY_NODES nodes, the limit for each node shrinks, so that the total for all nodes stays the same.
+ * check stops asking when it has found MAX_DATA_QUERIES groups with data, or MAX_EMPTY_QUERIES without. It assumes that
+ * the remaining groups hold data. With more than MANY_NODES nodes, the limits for each node shrink, so that the totals
+ * for all nodes stay the same.
  */
 const MAX_DATA_QUERIES = 200
+/** Uploads open up to 512 groups of each storage class ahead of need. */
+const MAX_EMPTY_QUERIES = 4096
 const MANY_NODES = 50
 
 export class Redundancy {
@@ -142,10 +145,12 @@ export class Redundancy {
       const risk = riskOf(group, places)
       if (risk !== null) endangered.push({ group, risk })
     })
-    const most = MAX_DATA_QUERIES * Math.min(1, MANY_NODES / this.#nodes)
+    const share = Math.min(1, MANY_NODES / this.#nodes)
     const risks: Partial<LossRisk>[] = []
-    for (const [looked, { group, risk }] of endangered.entries())
-      if (looked >= most || (await this.#holdsData(group))) risks.push(risk)
+    for (const [looked, { group, risk }] of endangered.entries()) {
+      const mayAsk = risks.length < MAX_DATA_QUERIES * share && looked - risks.length < MAX_EMPTY_QUERIES * share
+      if (!mayAsk || (await this.#holdsData(group))) risks.push(risk)
+    }
     return risks
   }
 

@@ -426,9 +426,11 @@ export class PlacementGroups {
     const key = cacheKey(slots, this.#membersOf(slots, fullCopies, lane)!)
     if (opensAhead && cache.get(lane, key) === undefined && cache.countMiss())
       this.#openAllLanes(slots, fullCopies, cache)
-    const cached = cache.get(lane, key)
-    const group = cached === undefined ? null : await cached
-    if (group !== null) return group
+    // If a batch has left the group out, another upload that waited for it may have begun a lookup already.
+    for (let waits = 0; waits < 2 && cache.get(lane, key) !== undefined; waits++) {
+      const group = await cache.get(lane, key)!
+      if (group !== null) return group
+    }
     const lookup = lookUp()
     cache.set(lane, key, lookup)
     return lookup

@@ -260,7 +260,7 @@ test('a thousand uploads open their groups in fewer than ten transactions', asyn
     [LIMIT, 1],
   ] as const) {
     await rig.database.sql('UPDATE placement_groups SET state = 1')
-    ;(await groups.takeForUpload(newBlobId(), size)).release()
+    await rig.database.sql(`UPDATE restore_state SET server = 'before a restart'`)
     const leases = await Promise.all(Array.from({ length: 1000 }, () => groups.takeForUpload(newBlobId(), size)))
     for (const { group, release } of leases) {
       assert.equal(group.k, k)
@@ -277,8 +277,6 @@ test('a batch opens no group that needs a special case', async () => {
   const batch = { k: 1, m: 2, fullCopies: true, storageClass: 'STANDARD', memberLists: [members] }
   await nodes.register({ nodeId: HERE, addrs: [], grpcAddr: '', zone: '', version: '' }, 0)
   for (const [change, undo] of [
-    [`restore_state SET server = '-' || server`, 'restore_state SET server = substr(server, 2)'],
-    ['regional_marker SET timeline = timeline - 1', 'regional_marker SET timeline = timeline + 1'],
     [`nodes SET process_id = 'old', lease_until_ms = ${Date.now() + 600_000}`, 'nodes SET process_id = NULL'],
     ['drives SET state = 1', 'drives SET state = 0'],
     [`drives SET drain = ${EMPTY}`, 'drives SET drain = 0'],

@@ -60,6 +60,8 @@ export async function setStage(rig: StorageRig, objectCount: number): Promise<Ma
   const bucket = await rig.bucket()
   const objects = new Map(Array.from({ length: objectCount }, (_, i) => [`object${i}`, bytes(100_000 + i, i + 1)]))
   for (const [key, data] of objects) await rig.put(bucket, key, data)
+  // A burst of uploads also opens groups that stay empty.
+  await rig.database.sql('DELETE FROM placement_groups WHERE id NOT IN (SELECT pg_id FROM blobs)')
   const made = await metadata.groups.list()
   for (const { id } of made) {
     await metadata.groups.close(id)

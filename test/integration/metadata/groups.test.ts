@@ -1,9 +1,13 @@
 /** How placement groups are opened, which blobs they hold, and which of their shards are queued for repair. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { Client } from 'pg'
+import { Redundancy } from '../../../src/main/health/group-risks.ts'
+import { sumOfRisks } from '../../../src/main/placement/loss-risk.ts'
 import { AnvilError } from '../../../src/shared/errors.ts'
 import { newBlobId, type BlobId, type NodeId } from '../../../src/shared/ids.ts'
 import { blobRecord, contentOf, drives, startMetadata, type TestMetadata } from '../../support/metadata.ts'
+import { silent } from '../maintenance/stage.ts'
 
 let t: TestMetadata
 before(async () => (t = await startMetadata()))
@@ -110,18 +114,18 @@ test('no group is opened on lost drives only, as a removed node would while it s
 })
 
 test('many groups are opened at once, also by two nodes, in each class and for full copies', async () => {
-  await t.group()
   const other = await t.another()
   for (const storageClass of ['STANDARD', 'GLACIER'])
     for (const fullCopies of [false, true]) {
       const memberLists = Array.from({ length: 50 }, () => drives(3))
       const batch = { k: 1, m: 2, fullCopies, storageClass, memberLists }
-      const [mine, others] = await Promise.all([
+      const racing = await Promise.all([
         t.metadata.groups.openMany({ ...batch, memberLists: [...memberLists, memberLists[0]!] }),
         other.groups.openMany({ ...batch, memberLists: memberLists.toReversed() }),
       ])
+      const mine = await t.metadata.groups.openMany(batch)
       assert.deepEqual(new Set(mine.map(({ members }) => members)), new Set(memberLists))
-      assert.deepEqual(new Set(mine), new Set(others))
+      assert.deepEqual(new Set(racing.flat().map(({ id }) => id)), new Set(mine.map(({ id }) => id)))
       const { members } = mine[0]!
       const { groups } = t.metadata
       assert.deepEqual(
@@ -129,4 +133,52 @@ test('many groups are opened at once, also by two nodes, in each class and for f
         mine[0],
       )
     }
+})
+
+const batchOf = (count: number) => ({
+  k: 1,
+  m: 2,
+  fullCopies: false,
+  storageClass: 'STANDARD',
+  memberLists: Array.from({ length: count }, () => drives(3)),
+})
+
+test('the ids of a batch skip ahead after a failover', async () => {
+  const last = await t.group()
+  await t.sql('UPDATE regional_marker SET timeline = timeline + 1')
+  const [next] = await t.metadata.groups.openMany(batchOf(1))
+  assert.ok(next!.id > last.id + 1_000_000)
+})
+
+test('a batch does not wait for a frozen node that is opening one of its groups', async (context) => {
+  const batch = batchOf(20)
+  const members = batch.memberLists[0]!
+  const frozen = new Client(t.postgres.config)
+  await frozen.connect()
+  context.after(() => frozen.end())
+  await frozen.query(`BEGIN; SELECT pg_advisory_xact_lock(hashtextextended('placement group 1+2 ${members.join()}', 0));
+    INSERT INTO placement_groups (k, m, members, state, opened_ms) VALUES (1, 2, '{${members.join()}}', 0, 0)`)
+  assert.equal((await t.metadata.groups.openMany(batch)).length, 19)
+})
+
+test('hundreds of groups without data are no risk, and one with data behind them is', async () => {
+  await t.sql('UPDATE blobs SET refs = 0')
+  const groups = await t.metadata.groups.openMany(batchOf(500))
+  const self = 'self' as NodeId
+  const risk = async () => {
+    const redundancy = new Redundancy({
+      metadata: t.metadata,
+      readable: () => [],
+      logger: { ...silent, debug: (fields: object) => assert.fail(JSON.stringify(fields)) },
+      self,
+      nodes: () => [self],
+      partition: () => ({ from: 0, to: 65_536 }),
+    })
+    redundancy.start()
+    await redundancy.stop()
+    return redundancy.risk
+  }
+  assert.deepEqual(await risk(), sumOfRisks([]))
+  await t.metadata.objects.put(blobRecord(await t.bucket(), 'k', groups.at(-1)!.id), {}, [])
+  assert.notDeepEqual(await risk(), sumOfRisks([]))
 })

@@ -18,7 +18,7 @@ import type {
 import { EMPTY } from '../region/drives.ts'
 import { requireIdentity, TIMELINE } from '../region/identity.ts'
 import { skipGroupIdsAfterRestart } from '../region/restores.ts'
-import { NODE_WITHOUT_FULL_COPIES, OPEN_IN_CLASS, openBatch } from './group-batches.ts'
+import { HAS_SAFE_IDS, lockPrefix, NODE_WITHOUT_FULL_COPIES, OPEN_IN_CLASS, openBatch } from './group-batches.ts'
 import { CLOSED } from './group-lock.ts'
 import type { GroupBatch } from './interfaces.ts'
 import { DELETED_KEPT_MS, KnownGroups, PAGE } from './known-groups.ts'
@@ -232,7 +232,10 @@ export class PlacementGroups implements GroupTable {
   }
 
   async openMany(batch: GroupBatch): Promise<PlacementGroup[]> {
-    const rows = await openBatch<Row>(this.#requests.pool, batch, COLUMNS)
+    const { pool, transactions } = this.#requests
+    const safe = await pool.query(`SELECT 1 WHERE ${HAS_SAFE_IDS}`)
+    if (safe.length === 0) await transactions.run((session) => this.#makeIdsSafe(session))
+    const rows = await openBatch<Row>(pool, batch, COLUMNS)
     return rows.map(groupOf)
   }
 
@@ -258,13 +261,10 @@ export class PlacementGroups implements GroupTable {
     const { k, m, members, fullCopies, storageClass } = shape
     const find = (session: Session): Promise<PlacementGroup | null> => findOpen(session, shape)
     return this.#requests.transactions.run(async (session) => {
-      await this.#skipIdsAfterFailover(session)
-      await skipGroupIdsAfterRestart(session)
+      await this.#makeIdsSafe(session)
       // Lock, so that only one node at a time opens this group. Otherwise each node that loses the race would use up an
       // id. The ids of deleted groups are stored as ranges (deleted-groups.ts), and each unused id splits a range.
-      await session.query('SELECT pg_advisory_xact_lock(hashtextextended($1, 0))', [
-        `placement group ${k}+${m} ${members.join()}`,
-      ])
+      await session.query('SELECT pg_advisory_xact_lock(hashtextextended($1, 0))', [lockPrefix(k, m) + members.join()])
       const other = await find(session)
       if (other !== null) return other
       // Refuse the group if more than m of its drives were declared lost, because its data would be lost too. This can
@@ -432,6 +432,11 @@ export class PlacementGroups implements GroupTable {
 
   async #select(from: string, values: unknown[]): Promise<PlacementGroup[]> {
     return (await this.#background.pool.query<Row>(`SELECT ${LISTED} ${from}`, values)).map(groupOf)
+  }
+
+  async #makeIdsSafe(session: Session): Promise<void> {
+    await this.#skipIdsAfterFailover(session)
+    await skipGroupIdsAfterRestart(session)
   }
 
   /** After a failover, advances the sequences, so that ids which only the old primary knew are not given out again. */
