@@ -141,7 +141,7 @@ test('a removed node stops, reads no status, and may come back; all invitations 
     const { stderr } = await third.anvil('cluster', ...words, '--host', first.env['GRPC_BIND_ADDR']!)
     assert.match(stderr, /this host was removed from the cluster/)
   }
-  const env = { SECRET_KEY: 'cd'.repeat(32) }
+  const env = { SECRET_KEY: 'cd'.repeat(32), ANVIL_STATE_DIR: third.stateDir }
   const replacing = play([blockWith('docs/operate/secrets.md', 'secrets set')], { node: third, env })
   await assert.rejects(replacing, /the database cannot say whether it is needed/)
   await follow(first, third.log().slice(third.log().indexOf('If that was a mistake')), 'remove --undo')
