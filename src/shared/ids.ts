@@ -48,6 +48,13 @@ export const METADATA_GROUP = 0 as PgId
  * to avoid those that were issued after the export (metadata/transfer/tables.ts).
  */
 export const DATABASE_ID_SPAN = 2 ** 44
+
+/**
+ * A group's generation is its version number. Nodes and drives see it as timeline * GENERATION_SPAN + the stored value.
+ * The timeline is a number of the database that grows with each failover of Postgres. So after a failover, every
+ * generation is higher than any that the old primary gave out.
+ */
+export const GENERATION_SPAN = 2 ** 32
 /** The number of the regional database that the group belongs to. */
 export const databaseOf = (pgId: number): number => Math.floor(pgId / DATABASE_ID_SPAN)
 

@@ -219,7 +219,7 @@ export class BodyWriter {
   }
 
   #failure(error: unknown): AnvilError {
-    if (this.#lease !== null) this.#options.groups.noteWriteError(this.#lease.group.id, error)
+    this.#options.groups.noteWriteError(error)
     return nativeError(error)
   }
 

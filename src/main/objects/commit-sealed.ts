@@ -125,7 +125,7 @@ async function intoAnotherGroup(
       return { body, lease }
     } catch (cause) {
       lease.release()
-      into.noteWriteError(pgId, cause)
+      into.noteWriteError(cause)
       const error = nativeError(cause)
       if (
         performance.now() > tryUntil ||

@@ -106,7 +106,7 @@ class SystemBlob {
       if (this.#options.native.uploadWrite(this.#handle, piece) !== UPLOAD_CONTINUE)
         await this.#options.native.uploadDrained(this.#handle)
     } catch (error) {
-      this.#options.groups.noteWriteError(this.#lease.group.id, error)
+      this.#options.groups.noteWriteError(error)
       throw error
     }
   }
@@ -131,7 +131,7 @@ class SystemBlob {
         return now.body.blob
       })
     } catch (error) {
-      this.#options.groups.noteWriteError(this.#lease.group.id, error)
+      this.#options.groups.noteWriteError(error)
       throw error
     } finally {
       this.#lease.release()

@@ -6,6 +6,7 @@
  */
 import { AnvilError, assert } from '../../shared/errors.ts'
 import type { BlobId } from '../../shared/ids.ts'
+import { nativeError, nativeErrorKind } from '../../shared/native.ts'
 import type { BlobChange, BlobRow, MovingRow } from '../metadata/contract.ts'
 import { protectsLike } from '../placement/class-plan.ts'
 import { reencodeBlob } from '../placement/reencode-blob.ts'
@@ -17,8 +18,8 @@ import { openDataKey } from './encryption.ts'
 import type { MultipartOptions } from './multipart.ts'
 
 const PARTS_PAGE = 1000
-/** A blob is tried again if its new group was closed, or if repair or a copy has changed its row meanwhile. */
-const MAX_ATTEMPTS = 3
+/** A blob is tried again if its row, its old group or its new group has changed meanwhile. */
+const MAX_ATTEMPTS = 5
 
 const outcomeOf = (isDone: boolean): TransitionOutcome => (isDone ? 'moved' : 'changed')
 
@@ -57,41 +58,76 @@ async function moveBlob(
   of: BlobChange['of'],
 ): Promise<TransitionOutcome> {
   const { metadata, groups } = options
-  const { storageClass, pace, under, signal } = request
+  const { storageClass, under } = request
   for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
     const from = await metadata.blobs.get(row.bucketId, blobId)
     if (from === null || from.references === 0) return 'changed'
-    if ((await groups.ensure(from.pgId)).storageClass === storageClass)
+    const group = await groups.ensure(from.pgId)
+    if (group.storageClass === storageClass)
       return outcomeOf('partNumber' in of || (await metadata.transitions.setClass(row, storageClass)))
-    // An upload must take the drives that are there. A transition can wait until they protect the blob as usual.
-    const usual = await request.usualCode(storageClass)
-    const mayWrite = (): boolean => {
-      const { name, plan, isOnKind, parity } = groups.slots.of(storageClass)
-      if (signal.aborted || name !== storageClass || !isOnKind || plan === null || usual === null) return false
-      return groups.allowedCode !== null && protectsLike(plan, { ...usual, m: Math.min(usual.m, parity) })
+    try {
+      const outcome = await writeBlob(options, request, from, (to, missing) =>
+        metadata.transitions.changeBlob(row, { from, to, missing, of, under }),
+      )
+      if (outcome !== 'retry') return outcome
+    } catch (error) {
+      if (attempt === MAX_ATTEMPTS || !(await wasOutdated(options, from, group.generation, error))) throw error
     }
-    if (!mayWrite()) return 'waits'
-    const commit: Commit = (to, missing) => metadata.transitions.changeBlob(row, { from, to, missing, of, under })
-    if (from.references > 1) return copyBlob(options, request, from, { mayWrite, commit })
-    let outcome = 'refused' as 'refused' | 'changed'
-    const isMoved = await reencodeBlob({ ...options, pace }, from, {
-      storageClass,
-      allowsCopies: true,
-      work: 'planned',
-      admits: mayWrite,
-      async commit(pgId, missing) {
-        try {
-          return (await commit({ ...from, pgId }, missing)) ? 'moved' : (outcome = 'changed')
-        } catch (error) {
-          if (!isRefusal(error)) throw error
-          return 'refused'
-        }
-      },
-    })
-    if (isMoved) return 'moved'
-    if (outcome === 'changed' && (await isUnchanged(options, from))) return 'changed'
   }
   throw new AnvilError('MetadataUnavailable', `no placement group of ${storageClass} has taken blob ${blobId}`)
+}
+
+async function writeBlob(
+  options: MultipartOptions,
+  request: TransitionRequest,
+  from: BlobRow,
+  commit: Commit,
+): Promise<TransitionOutcome | 'retry'> {
+  const { groups } = options
+  const { storageClass, pace, signal } = request
+  // An upload must take the drives that are there. A transition can wait until they protect the blob as usual.
+  const usual = await request.usualCode(storageClass)
+  const mayWrite = (): boolean => {
+    const { name, plan, isOnKind, parity } = groups.slots.of(storageClass)
+    if (signal.aborted || name !== storageClass || !isOnKind || plan === null || usual === null) return false
+    return groups.allowedCode !== null && protectsLike(plan, { ...usual, m: Math.min(usual.m, parity) })
+  }
+  if (!mayWrite()) return 'waits'
+  if (from.references > 1) return copyBlob(options, request, from, { mayWrite, commit })
+  let outcome = 'refused' as 'refused' | 'changed'
+  const isMoved = await reencodeBlob({ ...options, pace }, from, {
+    storageClass,
+    allowsCopies: true,
+    work: 'planned',
+    admits: mayWrite,
+    async commit(pgId, missing) {
+      try {
+        return (await commit({ ...from, pgId }, missing)) ? 'moved' : (outcome = 'changed')
+      } catch (error) {
+        if (!isRefusal(error)) throw error
+        return 'refused'
+      }
+    },
+  })
+  if (isMoved) return 'moved'
+  return outcome === 'changed' && (await isUnchanged(options, from)) ? 'changed' : 'retry'
+}
+
+/** Whether an attempt has failed because the blob or one of the two groups had changed. */
+async function wasOutdated(
+  options: MultipartOptions,
+  from: BlobRow,
+  generation: number,
+  error: unknown,
+): Promise<boolean> {
+  const { kind, cause } = nativeError(error)
+  if (kind !== 'ShardsUnavailable') return false
+  const group = await options.groups.refresh(from.pgId)
+  return (
+    nativeErrorKind(cause) === 'StaleGeneration' ||
+    group?.generation !== generation ||
+    !(await isUnchanged(options, from))
+  )
 }
 
 async function isUnchanged({ metadata }: MultipartOptions, before: BlobRow): Promise<boolean> {

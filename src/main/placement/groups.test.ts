@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import { newBlobId, type DriveId, type NodeId, type PgId } from '../../shared/ids.ts'
+import { newBlobId, type BlobId, type DriveId, type NodeId, type PgId } from '../../shared/ids.ts'
 import type { PgDefinition } from '../../shared/native.ts'
 import type { PlacementGroup } from '../metadata/contract.ts'
 import { groupDigest, PlacementGroups, type DriveView } from './groups.ts'
@@ -221,3 +221,15 @@ test('a group is known until it is loaded again; one that does not exist is an e
   await assert.rejects(groups.ensure(99 as PgId), { kind: 'ShardsUnavailable' })
   assert.equal(await groups.refresh(99 as PgId), null)
 })
+
+for (const sign of ['a refusal by a drive', 'a later timeline'])
+  test(`after ${sign}, no cached group is used without asking the database`, async () => {
+    const { groups, rows } = rig(12)
+    const [one, other] = ['0', '1'].map((digit) => digit.repeat(32) as BlobId)
+    const [first, second] = [(await groups.take(one!)).group, (await groups.take(other!)).group]
+    assert.notEqual(first.id, second.id)
+    for (const row of rows.values()) Object.assign(row, { state: 'closed', generation: 2 ** 32 })
+    if (sign === 'a later timeline') await groups.refresh(first.id)
+    else groups.noteWriteError(new Error('[StaleGeneration] member 0 knows a later one'))
+    assert.notEqual((await groups.take(other!)).group.id, second.id)
+  })

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { BoundedMap } from '../../shared/cache/bounded-map.ts'
 import { AnvilError } from '../../shared/errors.ts'
-import type { BlobId, DriveId, PgId } from '../../shared/ids.ts'
+import { GENERATION_SPAN, type BlobId, type DriveId, type PgId } from '../../shared/ids.ts'
 import { DRIVES_RETRY_MS, DRIVES_WAIT_MS, MIB, PLACEMENT_SLOTS } from '../../shared/limits.ts'
 import { monotonicMs } from '../../shared/monotonic.ts'
 import { nativeErrorKind, type Native } from '../../shared/native.ts'
@@ -110,6 +110,8 @@ export class PlacementGroups {
   #slots: RegionSlots | undefined
   #wanted: WantedGroups | null = null
   #space = spaceOf()
+  /** The database's timeline when a group was last read. */
+  #timeline: number | null = null
   #noCopiesBeforeMs = -Infinity
   /** When uploads stop waiting for drives in the present view. null: none has waited yet. */
   #waitEndsMs: number | null = null
@@ -278,9 +280,12 @@ export class PlacementGroups {
     for (const { coded, copies } of this.#lanes.values()) for (const cache of [coded, copies]) cache.drop(ids)
   }
 
-  /** Call it when a write to a group has failed. If a drive knows a newer generation, the group is not open any more. */
-  noteWriteError(id: PgId, error: unknown): void {
-    if (nativeErrorKind(error) === 'StaleGeneration') this.leave(new Set([id]))
+  /**
+   * Call it when a write to a group has failed. If a drive knows a newer generation, this node has missed that the group
+   * was closed. It may have missed that for other groups, too.
+   */
+  noteWriteError(error: unknown): void {
+    if (nativeErrorKind(error) === 'StaleGeneration') this.leave()
   }
 
   /** Reads a group's row again, because another node has sealed, closed, moved or deleted it. */
@@ -300,6 +305,10 @@ export class PlacementGroups {
 
   #learn(group: PlacementGroup): PlacementGroup {
     const { id, k, m, members, generation } = group
+    // After a failover or a restore, the database may not know the groups that the one before it had opened.
+    const timeline = Math.floor(generation / GENERATION_SPAN)
+    if (timeline !== (this.#timeline ?? timeline)) this.leave()
+    this.#timeline = timeline
     this.#options.native.setPg({ pgId: id, k, m, members: [...members], generation })
     this.#known.set(id, group)
     return group

@@ -1,6 +1,6 @@
 /** Writes one blob into another placement group, for the task of re-encoding and for lifecycle rules. */
 import type { PgId } from '../../shared/ids.ts'
-import { nativeErrorKind, type Native } from '../../shared/native.ts'
+import { nativeError, type Native } from '../../shared/native.ts'
 import type { BlobRow, MetadataPart, MissingShard, PlacementGroup } from '../metadata/contract.ts'
 import type { PlacementGroups } from './groups.ts'
 
@@ -75,8 +75,8 @@ export async function reencodeBlob(
     return false
   } catch (error) {
     // This node may have missed a change of either group.
-    groups.noteWriteError(group.id, error)
-    if (nativeErrorKind(error) === 'Moved') await groups.refresh(pgId)
+    groups.noteWriteError(error)
+    if (nativeError(error).kind === 'ShardsUnavailable') await groups.refresh(pgId)
     throw error
   } finally {
     release()

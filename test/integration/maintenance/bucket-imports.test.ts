@@ -66,6 +66,7 @@ test('refused objects do not stop an import, and it ends when both stores were c
         ({ keys, list: () => Promise.resolve({ entries: [], truncated: false }) }) as unknown as ImportSource,
       isThere: () => Promise.resolve(true),
       settle: () => Promise.resolve(),
+      markWrittenBack: () => Promise.resolve(),
       async bring(_, key) {
         if (refused.has(key)) throw new AnvilError('SourceUnavailable', 'AccessDenied')
         return (await t.metadata.imports.adopt(
@@ -150,6 +151,7 @@ test('objects that fail slowly again and again do not keep another one from its 
       sourceOf: () => ({ keys }) as unknown as ImportSource,
       isThere: () => Promise.resolve(true),
       settle: () => Promise.resolve(),
+      markWrittenBack: () => Promise.resolve(),
       bring(_, key) {
         attempts[key === 'last' ? 'last' : 'hanging']++
         if (key !== 'last') aheadNs += 15_000_000_000n

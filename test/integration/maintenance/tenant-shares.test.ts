@@ -215,6 +215,7 @@ test('imports: an old store that hangs delays no other import', async () => {
         sourceOf: (bucket) => sourceOf(bucket) as ImportSource,
         isThere: unexpected,
         settle: unexpected,
+        markWrittenBack: unexpected,
         bring: unexpected,
       },
       directory: {

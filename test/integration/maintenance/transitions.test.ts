@@ -5,8 +5,11 @@ import type { Bucket } from '../../../src/main/directory/contract.ts'
 import { transitions } from '../../../src/main/features/lifecycle/transition-task.ts'
 import { orphanCollection } from '../../../src/main/maintenance/collection/orphans.ts'
 import { RemovalGuard } from '../../../src/main/maintenance/collection/removal-guard.ts'
+import { tellGeneration } from '../../../src/main/maintenance/collection/shard-removal.ts'
 import { unspecifiedBody } from '../../../src/main/objects/body-writer.ts'
 import type { RequestedEncryption } from '../../../src/main/objects/contract.ts'
+import { reencodeBlob } from '../../../src/main/placement/reencode-blob.ts'
+import type { PgId } from '../../../src/shared/ids.ts'
 import { MIB } from '../../../src/shared/limits.ts'
 import { DAY_MS, type LifecycleRule } from '../../../src/shared/s3/lifecycle.ts'
 import { bytes } from '../../support/bytes.ts'
@@ -232,6 +235,56 @@ test('an object that is overwritten or deleted while it moves keeps what the cli
   await pass({ transitions: [TO_IA] }, () => rig.store.deleteObject(bucket.id, 'overwritten', {}))
   await assert.rejects(head('overwritten'), { kind: 'NoSuchKey' })
 })
+
+/** Changes the groups as another node would, without a word to this one. */
+async function advance(id: PgId) {
+  await rig.database.sql('UPDATE placement_groups SET state = 2, generation = generation + 1 WHERE id = $1', [id])
+  const now = (await rig.metadata.groups.get(id))!
+  for (const driveId of now.members) await tellGeneration(rig.native, driveId, now)
+}
+
+const RACES: Record<string, (row: Parameters<typeof reencodeBlob>[1]) => Promise<void>> = {
+  'its group has changed': ({ pgId }) => advance(pgId),
+  async 'its new group was closed'({ blobId }) {
+    const { group, release } = await rig.groups.take(blobId, 'STANDARD_IA')
+    release()
+    await advance(group.id)
+  },
+  async 'it was re-encoded'(row) {
+    await rig.groups.retire(row.pgId)
+    const under = await rig.metadata.database.identity()
+    const isMoved = await reencodeBlob(rig, row, {
+      storageClass: 'STANDARD',
+      allowsCopies: false,
+      work: 'repair',
+      admits: () => true,
+      commit: async (to, missing) =>
+        (await rig.metadata.blobs.move(bucket.id, row.blobId, row.pgId, to, missing, under)) ? 'moved' : 'refused',
+    })
+    assert.ok(isMoved)
+    const { members, generation } = await rig.groups.ensure(row.pgId)
+    for (const [index, driveId] of members.entries())
+      await rig.native.deleteShards(driveId, [{ ...row, index }], [generation])
+  },
+}
+
+for (const [what, race] of Object.entries(RACES))
+  // The copy of a shared blob has a new id, so its new group is not known before.
+  for (const isShared of what.includes('new group') ? [false] : [false, true])
+    test(`${isShared ? 'a shared' : 'an own'} blob moves in the same pass, although ${what} meanwhile`, async (t) => {
+      t.after(() => rig.groups.leave())
+      await put(rig, bucket, 'key', DATA, { encryption: { kind: 's3' } })
+      await age(2)
+      if (isShared) await copy('key', 'copy')
+      const { body } = (await rig.metadata.objects.get(bucket.id, 'key'))!
+      assert.ok(body.kind === 'blob')
+      const row = (await rig.metadata.blobs.get(bucket.id, body.blob.blobId))!
+      let racing: Promise<void> | undefined
+      const counters = await pass({ transitions: [TO_IA] }, () => (racing ??= race(row)))
+      await racing
+      assert.deepEqual(counters, { objects: 1, bytes: DATA.length })
+      assert.deepEqual([await rig.get(bucket, 'key'), await placesOf(rig, bucket, 'key')], [DATA, [COOL]])
+    })
 
 test('a copy that is made while its source moves stays in its class', async () => {
   await put(rig, bucket, 'source', DATA, { encryption: { kind: 's3' } })

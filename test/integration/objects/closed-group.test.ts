@@ -180,8 +180,8 @@ for (const size of [100_000, 5 * MIB])
     const data = bytes(size, 4)
     const put = async () => feed(await store.putObject(putting(bucket, size)), data)
     // Every upload takes the same lane.
-    const take = groups.take.bind(groups)
-    groups.take = (_blobId, ...rest) => take('0'.repeat(32) as BlobId, ...rest)
+    const take = groups.takeForUpload.bind(groups)
+    groups.takeForUpload = (_blobId, ...rest) => take('0'.repeat(32) as BlobId, ...rest)
     const lease = await groups.takeForUpload('0'.repeat(32) as BlobId, size)
     lease.release()
     const { id } = lease.group

@@ -382,7 +382,7 @@ class BucketMove {
         }
       } catch (error) {
         release()
-        this.#target.groups.noteWriteError(group.id, error)
+        this.#target.groups.noteWriteError(error)
         // Read the blob's row again and retry. The blob may have been deleted or moved to another group, or some drives
         // may be unreachable for a moment.
         const [present] = await this.#source.metadata.blobs.getMany(this.#bucketId, [row.blobId])

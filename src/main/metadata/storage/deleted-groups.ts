@@ -2,11 +2,10 @@
  * Deletes closed placement groups that hold nothing (docs/internals/maintenance.md). Their ids are kept as ranges. That
  * lets Anvil distinguish a group that was deleted because it was empty from a group that this database has never known.
  */
-import type { PgId } from '../../../shared/ids.ts'
+import { GENERATION_SPAN, type PgId } from '../../../shared/ids.ts'
 import type { DatabaseIdentity, DeletedGroupTable } from '../contract.ts'
 import { requireIdentity, TIMELINE } from '../region/identity.ts'
 import { HELD_SINCE_MS } from './export-holds.ts'
-import { GENERATION_SPAN } from './placement-groups.ts'
 import type { Pool } from '../../postgres/pool.ts'
 import { CLOCK_MS } from '../commit/references.ts'
 import type { Session } from '../../postgres/session.ts'

@@ -3,7 +3,7 @@
  * The drives of a closed group are replaced by compare-and-set (rules `group-lock`, `generations` and `moves`).
  */
 import { AnvilError } from '../../../shared/errors.ts'
-import type { DriveId, PgId } from '../../../shared/ids.ts'
+import { GENERATION_SPAN, type DriveId, type PgId } from '../../../shared/ids.ts'
 import { STANDARD } from '../../../shared/s3/storage-classes.ts'
 import type {
   ClassFloor,
@@ -31,12 +31,6 @@ import type { FullCopyBytes } from './data-moves-model.ts'
 import { belowFull, blobsOf, withoutDrives } from './weak-groups.ts'
 
 const STATES: PgState[] = ['open', 'sealed', 'closed']
-/**
- * A group's generation is its version number. Nodes and drives see it as timeline * GENERATION_SPAN + the stored value.
- * The timeline is a number of the database that grows with each failover of Postgres. So after a failover, every
- * generation is higher than any that the old primary gave out.
- */
-export const GENERATION_SPAN = 2 ** 32
 /**
  * After a failover, sequences skip this many ids: the old primary may have given out ids that the standby never saw.
  */
