@@ -364,6 +364,15 @@ test('an object that had its class before the class had drives moves, too, and o
   assert.deepEqual(await pass(rule), {})
 })
 
+test('after a failover of the database, the page is done again instead of failing', async () => {
+  await put(rig, bucket, 'key', DATA)
+  await age(2)
+  const failOver = () => rig.database.sql('UPDATE regional_marker SET timeline_base = timeline_base + 1')
+  assert.deepEqual(await pass({ transitions: [TO_IA] }, failOver), {})
+  assert.deepEqual(await rig.database.sql('SELECT FROM transition_passes'), [])
+  assert.partialDeepStrictEqual(await pass({ transitions: [TO_IA] }), { objects: 1 })
+})
+
 test('objects wait while a host is away without which they would be protected less', async () => {
   await put(rig, bucket, 'key', DATA)
   await age(2)

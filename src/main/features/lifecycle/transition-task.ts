@@ -89,7 +89,7 @@ async function duePage(
   }
 }
 
-/** Returns false if some rows must wait for the drives of their class. Rows that fail are left to the next pass. */
+/** Returns false if the page must be done again later. Rows that fail are left to the next pass. */
 async function moveAll(options: TransitionOptions, work: PageWork, due: readonly ExpiringObject[]): Promise<boolean> {
   if (due.length === 0) return true
   const { metadata, store, logger, dayMs } = options
@@ -104,6 +104,9 @@ async function moveAll(options: TransitionOptions, work: PageWork, due: readonly
     try {
       if (!(await move(options, work, ruled, row, under))) isDone = false
     } catch (error) {
+      // After a failover, every further row of the page would be written and then refused.
+      const { systemId, timeline } = await metadata.database.identity()
+      if (systemId !== under.systemId || timeline !== under.timeline) return void (isDone = false)
       count(progress, 'failed')
       // The log limits repeats of one message. With the kind in it, a frequent cause cannot hide a rare one.
       const kind = AnvilError.is(error) ? error.kind : (nativeErrorKind(error) ?? 'Internal')
