@@ -105,7 +105,11 @@ async function intoAnotherGroup(
   // that too few drives stored their shard. New uploads avoid the group anyway while these drives are down, and can use
   // it again when they are back.
   const hasRefused = !from.belowQuorum && storageClass === undefined
-  if (hasRefused && (database === undefined || databaseOf(blob.pgId) === database)) await into.retire(blob.pgId)
+  if (hasRefused && (database === undefined || databaseOf(blob.pgId) === database)) {
+    await into.retire(blob.pgId)
+    // After a restore of the database, the other cached groups would refuse it, too.
+    into.leave()
+  }
   const failed = new Set(from.belowQuorum ? from.missing.map(({ index }) => old.members[index]!) : [])
   const deadline = performance.now() + PATIENCE_MS
   let tryUntil = Infinity

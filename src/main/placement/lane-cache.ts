@@ -21,6 +21,8 @@ interface Entry {
   group: GroupLookup
   /** null while the lookup runs. */
   id: PgId | null
+  /** The groups that were dropped while the lookup ran. It may still return one of them. */
+  dropped: ReadonlySet<PgId>[]
 }
 
 export class LaneCache {
@@ -38,19 +40,28 @@ export class LaneCache {
   }
 
   /** A lookup that fails or finds no group is dropped again, so that the next upload of the lane retries. */
-  set(lane: number, key: string, group: GroupLookup): void {
-    const entry: Entry = { key, group, id: null }
+  set(lane: number, key: string, lookup: GroupLookup): void {
+    const dropped: Entry['dropped'] = []
+    const group = lookup.then((found) => {
+      if (found === null || dropped.some((ids) => ids.has(found.id))) return null
+      entry.id = found.id
+      return found
+    })
+    const entry: Entry = { key, group, id: null, dropped }
     this.#entries[lane] = entry
     const drop = (): void => {
       if (this.#entries[lane] === entry) this.#entries[lane] = undefined
     }
-    group.then((found) => (found === null ? drop() : void (entry.id = found.id)), drop)
+    group.then((found) => found ?? drop(), drop)
   }
 
-  /** Drops these groups, or all. Also drops running lookups: they may return a group that has just been sealed. */
+  /** Drops these groups, or all. */
   drop(ids?: ReadonlySet<PgId>): void {
-    for (const [lane, entry] of this.#entries.entries())
-      if (entry !== undefined && (entry.id === null || ids?.has(entry.id) !== false)) this.#entries[lane] = undefined
+    for (const [lane, entry] of this.#entries.entries()) {
+      if (entry === undefined) continue
+      if (ids === undefined || (entry.id !== null && ids.has(entry.id))) this.#entries[lane] = undefined
+      else if (entry.id === null) entry.dropped.push(ids)
+    }
   }
 
   /** Counts an upload that found no cached group. Returns true if it completes a burst. */

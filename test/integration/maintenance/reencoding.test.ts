@@ -264,3 +264,20 @@ test('where a drive has no room for a batch nothing more of it is tried', async 
   assert.deepEqual((await run(task))['blobs'], 2)
   assert.equal(task.noRoom.size, 1)
 })
+
+test('an empty group that is deleted during a round does not end it', async () => {
+  const [a, b] = (await freshDrives(3)) as [DriveId, DriveId, DriveId]
+  const empty = await rig.metadata.groups.open(1, 1, [a, b])
+  await rig.metadata.groups.close(empty.id)
+  await writtenOn(a, b)
+  const metadata = metadataWith(rig.metadata, {
+    groups: {
+      async ofPartition(...which) {
+        const listed = await rig.metadata.groups.ofPartition(...which)
+        await rig.database.sql('DELETE FROM placement_groups WHERE id = $1', [empty.id])
+        return listed
+      },
+    },
+  })
+  assert.equal((await run(reencode({ metadata })))['blobs'], 1)
+})

@@ -194,3 +194,18 @@ for (const size of [100_000, 5 * MIB])
     await put()
     assert.deepEqual(await rig.get(bucket, 'key'), data)
   })
+
+test('after one refused commit, a node forgets the other groups that it had cached', async () => {
+  const bucket = await rig.bucket()
+  const { store, groups } = rig.thread()
+  const takeAll = async () => {
+    const ids = Array.from({ length: 256 }, (_, lane) => `${lane.toString(16).padStart(28, '0')}0000` as BlobId)
+    const leases = await Promise.all(ids.map((id) => groups.takeForUpload(id, MIB)))
+    for (const { release } of leases) release()
+    return new Set(leases.map(({ group }) => group.id))
+  }
+  const cached = await takeAll()
+  await rig.database.sql('UPDATE placement_groups SET state = 2')
+  await feed(await store.putObject(putting(bucket, MIB)), bytes(MIB))
+  assert.equal((await takeAll()).intersection(cached).size, 0)
+})

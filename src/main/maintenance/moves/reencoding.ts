@@ -200,8 +200,9 @@ class ReencodingTask implements Reencoding {
   async #nextBlobs({ id }: PlacementGroup): Promise<BlobRow[]> {
     const { metadata, groups, batch = BATCH } = this.#options
     const { reached, done } = this.#pass
-    await groups.ensure(id)
     const rows = await metadata.blobs.ofGroup(id, reached.get(id) ?? null, batch)
+    // An empty group may have been deleted since the round began.
+    if (rows.length > 0) await groups.ensure(id)
     const last = rows.at(-1)
     if (last === undefined && !reached.has(id)) this.#emptied.add(id)
     if (rows.length < batch || last === undefined) done.add(id)
